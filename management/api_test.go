@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -100,6 +101,10 @@ func (d *description) fields(at string, schema any) []string {
 
 func TestMetricsAreAPI(t *testing.T) {
 	inShop(t, func(nodes []*node, d *description) {
+		// The metrics of backups have labels only once a shard has a holder.
+		hosts := []padHost{startPads(d.t, nodes[0].cl, 1), startPads(d.t, nodes[1].cl, 1)}
+		time.Sleep(5 * time.Second)
+		hosts[0].writeAll()
 		var lines []string
 		for _, n := range nodes {
 			for _, m := range management.Metrics(n.cl) {

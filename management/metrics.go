@@ -42,6 +42,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofCluster(cl, len(state.checks.NotReady()) == 0)
 	all.ofOwners(cl)
 	all.ofSharding(cl.System())
+	all.ofBackups(cl.System())
 	all.ofWarmStates(cl.System())
 	all.ofAsks(askStatsOf(cl.System()))
 	all.ofLoadShedding(cl.System())

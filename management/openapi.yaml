@@ -875,6 +875,15 @@ components:
               entities: {type: [integer, "null"], description: "null: the node didn't answer"}
               perShard: {type: [array, "null"], items: {type: integer}}
               why: {type: array, items: {type: string}, description: "for each shard, why it has come to the node and what keeps it there"}
+              backups:
+                description: "For each shard, its copy. Missing if the type has no backups, or the node didn't answer"
+                type: array
+                items:
+                  type: object
+                  required: [status]
+                  properties:
+                    status: {type: string, description: "held, or why there is no copy: pending, no other host, mixed hosts or hosts full"}
+                    holder: {type: string, description: "The host that keeps the copy, if the status is held"}
     Remembered:
       description: "Missing entities run without being in the store; surplus ones are in the store, and don't run"
       type: object

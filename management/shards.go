@@ -82,6 +82,9 @@ func (h shardsHandler) allocation(w http.ResponseWriter, r *http.Request) {
 		if at.Entities >= 0 {
 			host.Entities = &at.Entities
 		}
+		for _, b := range at.Backups {
+			host.Backups = append(host.Backups, adminapi.ShardBackup{Status: string(b.Status), Holder: b.Holder.Addr})
+		}
 		body.Nodes = append(body.Nodes, host)
 	}
 	writeJSON(w, http.StatusOK, body)

@@ -42,6 +42,7 @@ func clusterCommands() []command {
 		{"shard list", "", "list the entity types, and how many entities of each the node hosts", "", shardList},
 		{"shard show", "TYPE", "show which nodes host the shards of a type", "", shardShow},
 		{"shard why", "TYPE", "explain why each shard of a type is on its current node", "", shardWhy},
+		{"shard backups", "TYPE", "show which hosts hold the copies of a type's shards, and why a shard has no copy", "", shardBackups},
 		{"shard locate", "TYPE ID", "show the shard and the host of an entity", "", shardLocate},
 		{"shard ask", "TYPE ID MESSAGE [JSON]", "send a message to an entity, and show its answer; MESSAGE is the name under which your program has registered its type", "", shardAsk},
 		{"shard stop", "TYPE ID", "stop an entity after the message that it is handling; the next message starts it again", "yes", shardStop},

@@ -65,6 +65,37 @@ func shardWhy(c *call, args []string) error {
 	})
 }
 
+// shardBackups lists the shards of each node, grouped by their holder, or by the reason why they have
+// no copy.
+func shardBackups(c *call, args []string) error {
+	return show(c, "/api/v1/shards/"+url.PathEscape(args[0]), func(s adminapi.Allocation, t *table) {
+		t.add("NODE", "SHARDS", "COPY")
+		for _, h := range s.Nodes {
+			groups := map[string][]int{}
+			for i, shard := range h.Shards {
+				text := describeCopy(h, i)
+				groups[text] = append(groups[text], shard)
+			}
+			for _, text := range slices.Sorted(maps.Keys(groups)) {
+				t.add(h.Node, ranges(groups[text]), text)
+			}
+		}
+	})
+}
+
+// describeCopy describes the copy of the shard h.Shards[i].
+func describeCopy(h adminapi.ShardHost, i int) string {
+	switch {
+	case h.Entities == nil:
+		return "unknown: the node didn't answer"
+	case i >= len(h.Backups):
+		return "none: the type has no Backups"
+	case h.Backups[i].Holder == "":
+		return "none: " + h.Backups[i].Status
+	}
+	return "on " + h.Backups[i].Holder
+}
+
 // ranges formats ascending numbers, collapsing consecutive ones into ranges, as in "1-3, 7".
 func ranges(all []int) string {
 	var texts []string

@@ -169,6 +169,8 @@ var violations = map[string]func(f *facts){
 	"actors-blocked": func(f *facts) { f.work.blocked = []string{"/user/mail"} },
 	"entities-wait":  func(f *facts) { f.work.waiting["cart"] = 7 },
 	"shards-stuck":   func(f *facts) { f.work.stuck = map[string]int{"cart": 1} },
+	"no-backup":      func(f *facts) { f.work.withoutBackup = []string{"cart (8: no other host)"} },
+	"copy-lost":      func(f *facts) { f.work.copiesLost = map[string]int{"cart": 1, "room": 0} },
 	"role-missing": func(f *facts) {
 		f.work.roles = map[string]string{"sharding-cart": "wbe", "cashier": "web", "clock": ""}
 	},

@@ -107,6 +107,11 @@ type work struct {
 	// timeout. Both are keyed by saga type.
 	parkedSagas, overdueSteps map[string]int
 
+	// withoutBackup describes the shards that have had no copy for some time, as "type (number:
+	// reason)". copiesLost counts the recently lost copies of each entity type.
+	withoutBackup []string
+	copiesLost    map[string]int
+
 	// These lists describe the failing stores of each kind and the singletons that aren't running,
 	// as "name (reason)".
 	leaseStores, dataStores, reminderStores, singletons []string

@@ -25,9 +25,9 @@ const (
 	examineEvery = 5
 	// episodeEnd is how long an error counter must remain unchanged before its finding disappears.
 	episodeEnd = 30 * time.Second
-	// duplicatesEnd is how long the finding about a singleton or shard that ran on two nodes
-	// remains after the last occurrence. It is long, so that an operator doesn't miss the finding.
-	duplicatesEnd = 10 * time.Minute
+	// damageEnd is how long the finding about a lost copy, or about a singleton or shard that ran on
+	// two nodes, remains after the last occurrence. It is long, so that an operator doesn't miss it.
+	damageEnd = 10 * time.Minute
 	// maxWaiting is how long a region may continuously have messages waiting for a shard or entity
 	// to start before the doctor reports it.
 	maxWaiting = 5 * time.Second
@@ -45,6 +45,7 @@ type monitor struct {
 	timer    actor.Timer
 	since    map[string]time.Time // start time of each current finding, by rule name
 	backlogs backlogs
+	backups  backups
 	// waiting holds, for each entity type, the time since which its region has continuously had
 	// buffered messages.
 	waiting      map[string]time.Time
@@ -145,11 +146,13 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	sys := m.cl.System()
 	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull), now, episodeEnd)
 	w.undecodable = m.undecodable.update(m.cl.Remote().Stats().Undecodable, now, episodeEnd)
-	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, duplicatesEnd)
+	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, damageEnd)
 	w.journalErr = m.journal.reason(now)
 	w.blocked, w.overloaded = m.backlogs.classify(sys, now, m.blocked.paths(now))
 	w.waiting, w.stuck = map[string]int{}, m.stuck.count()
-	for _, region := range sharding.Regions(sys) {
+	regions := sharding.Regions(sys)
+	m.backups.addTo(w, regions, now)
+	for _, region := range regions {
 		name, waiting := region.Name(), region.Stats().Waiting
 		switch since := m.waiting[name]; {
 		case waiting == 0:

@@ -78,6 +78,15 @@ var workRules = []rule{
 	{"shards-stuck", false, "find the entity that doesn't return: the log has its stack", func(f *facts) string {
 		return nonZero("shards could not be stopped", f.work.stuck)
 	}},
+	{"no-backup", false, "for no other host, start a second host; for mixed hosts, set Backups on all hosts, or finish the rolling update; " +
+		"for hosts full, raise the memory limits, or add hosts; for pending, look for a host that doesn't answer, or a slow link; " +
+		"troupe shard backups lists the shards", func(f *facts) string {
+		return listed("shards have no backup, so a crash of this node would lose their states", f.work.withoutBackup)
+	}},
+	{"copy-lost", true, "the log names the shards; restore their entities from your own data, if you can. Stop or restart one host at a time, " +
+		"and make the entities persistent if they must survive the loss of several hosts", func(f *facts) string {
+		return nonZero("shards have started without their states, because their copy was lost", f.work.copiesLost)
+	}},
 	{"role-missing", true, "start a node with the role, or correct the role", func(f *facts) string {
 		var all []string
 		for _, name := range slices.Sorted(maps.Keys(f.work.roles)) {

@@ -77,6 +77,15 @@ type ShardHost struct {
 	// PerShard[i] is the number of entities in Shards[i]. It is null if the node didn't answer.
 	PerShard []int    `json:"perShard"`
 	Why      []string `json:"why,omitempty"` // Why[i] explains why Shards[i] is placed on this node
+	// Backups[i] describes the copy of Shards[i]. It is omitted if the type has no backups, or the
+	// node didn't answer.
+	Backups []ShardBackup `json:"backups,omitempty"`
+}
+
+// ShardBackup describes the copy of a shard's states.
+type ShardBackup struct {
+	Status string `json:"status"`           // a sharding.BackupStatus
+	Holder string `json:"holder,omitempty"` // address of the host that keeps the copy, if there is one
 }
 
 // Entity reports the shard and the node that an entity belongs to.

@@ -33,7 +33,7 @@ export async function load({ query, signal }) {
 function remember(map) {
 	const now = new Map();
 	for (const host of map.nodes) {
-		host.shards.forEach((shard, i) => now.set(shard, { node: host.node, why: host.why?.[i], entities: host.perShard?.[i] ?? memory.homes.get(shard)?.entities ?? 0 }));
+		host.shards.forEach((shard, i) => now.set(shard, { node: host.node, why: host.why?.[i], backup: host.backups?.[i], entities: host.perShard?.[i] ?? memory.homes.get(shard)?.entities ?? 0 }));
 	}
 	for (const shard of memory.homes.keys()) if (!now.has(shard)) now.set(shard, { node: "", entities: 0 }); // the shard no longer has a host
 	for (const [shard, home] of now) {
@@ -153,7 +153,7 @@ function picture(map, cluster, found) {
 }
 
 const listedMax = 100;
-const reasonsMax = 300;
+const groupsMax = 300;
 
 // some formats the first listedMax sorted numbers, followed by the count of the remaining ones.
 const some = (numbers) => ranges(numbers.slice(0, listedMax)) + (numbers.length > listedMax ? ` and ${count(numbers.length - listedMax)} more` : "");
@@ -168,21 +168,49 @@ function hosts(map, cluster) {
 	], map.nodes.map((n) => ({ ...n, key: n.node })));
 }
 
-// reasons lists the shards, grouped by host and by the reason for their placement.
-function reasons(cluster) {
+// grouped groups the shards by their host and by the text that describe returns for their home. It
+// omits the shards without a text.
+function grouped(describe) {
 	const groups = new Map();
-	for (const [shard, { node, why }] of memory.homes) {
-		if (!why) continue;
-		const key = `${node} ${why}`;
-		if (!groups.has(key)) groups.set(key, { key, node, why, shards: [] });
+	for (const [shard, home] of memory.homes) {
+		const text = describe(home);
+		if (!text) continue;
+		const key = `${home.node} ${text}`;
+		if (!groups.has(key)) groups.set(key, { ...home, key, shards: [] });
 		groups.get(key).shards.push(shard);
 	}
-	if (groups.size === 0) return false;
+	return [...groups.values()];
+}
+
+// whyNoCopy explains each status of a backup that has no holder.
+const whyNoCopy = {
+	pending: "the copy is on its way",
+	"no other host": "the type has no other host",
+	"mixed hosts": "a host runs the type without Backups",
+	"hosts full": "no other host has enough free memory",
+};
+
+// backups lists the shards, grouped by host and holder. Shards without a copy come first.
+function backups(cluster) {
+	const groups = grouped(({ backup }) => backup && (backup.holder ?? backup.status)).sort((a, b) => !b.backup.holder - !a.backup.holder);
+	if (groups.length === 0) return false;
+	return h("section", {}, h("h2", {}, "Backups"), table("Backups", [
+		{ head: "Node", class: "first", cell: (g) => h("code", {}, cluster.short(g.node)) },
+		{ head: "Which shards", class: "long", cell: (g) => some(g.shards) },
+		{ head: "Copy held by", class: "long", cell: ({ backup: { holder, status } }) =>
+			holder ? h("code", {}, cluster.short(holder)) : [mark(status === "pending" ? "moving" : "warn"), ` nobody: ${whyNoCopy[status] ?? status}`] },
+	], groups.slice(0, groupsMax)));
+}
+
+// reasons lists the shards, grouped by host and by the reason for their placement.
+function reasons(cluster) {
+	const groups = grouped((home) => home.why);
+	if (groups.length === 0) return false;
 	return h("section", {}, h("h2", {}, "Why shards are where they are"), table("Reasons", [
 		{ head: "Node", class: "first", cell: (g) => h("code", {}, cluster.short(g.node)) },
 		{ head: "Which shards", class: "long", cell: (g) => some(g.shards) },
 		{ head: "Why", class: "long", cell: (g) => g.why },
-	], [...groups.values()].slice(0, reasonsMax)));
+	], groups.slice(0, groupsMax)));
 }
 
 function moves(cluster) {
@@ -207,14 +235,17 @@ export function view({ types, type, builtIn, map, found }, context) {
 	if (!type) return [h("h1", {}, "Shards"), h("p", {}, "No type of entities has been started on this node.")];
 	const entities = [...memory.homes.values()].reduce((sum, s) => sum + s.entities, 0);
 	const homeless = memory.slots.get("").length;
+	const uncopied = [...memory.homes.values()].filter(({ backup }) => backup && !backup.holder).length;
 	return [
 		h("div", { class: "head" }, h("h1", {}, type), h("p", { class: "soft" }, `${plural(memory.homes.size, "shard")}, ${plural(entities, "entity", "entities")}`,
-			builtIn && " of Troupe's own", homeless > 0 && `, ${plural(homeless, "shard")} without a host`, !map.active && ", the coordinator is starting"),
+			builtIn && " of Troupe's own", homeless > 0 && `, ${plural(homeless, "shard")} without a host`,
+			uncopied > 0 && `, ${plural(uncopied, "shard")} without a copy`, !map.active && ", the coordinator is starting"),
 			types.length > 1 && h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) },
 				types.map((t) => h("option", { value: t.type, selected: t.type === type }, t.builtIn ? `${t.type} (Troupe's own)` : t.type))))),
 		h("div", { class: "split" }, h("div", { class: "picture" }, picture(map, cluster, found)),
 			h("div", { class: "side" }, finder(context, found), h("section", {}, h("h2", {}, "Moves"), moves(cluster)))),
 		h("section", {}, h("h2", {}, "Hosts"), hosts(map, cluster)),
+		backups(cluster),
 		reasons(cluster),
 	];
 }
