@@ -37,6 +37,7 @@ func TestTheShardsPageShowsTheHolderOrWhyThereIsNone(t *testing.T) {
 	require.NoError(t, err)
 
 	b.signIn(s.url + "/dashboard/")
+	b.sees(2*soon, "cart", "room")
 	b.run(press(`a[href="#shards"]`))
 	b.sees(soon, "64 shards, 300 entities")
 	require.Empty(t, text(`[aria-label="Backups"]`), "the carts have no backups")
