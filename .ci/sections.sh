@@ -13,7 +13,7 @@ first_sections='integration'
 waiting_sections='install openapi upgrade runbooks deploy kills discovery drill scaling aging kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
-last_sections='race limits multinode failover overload game manual'
+last_sections='race limits multinode failover backups overload game manual'
 # These run only if --only names them.
 named_sections='flaws cassandradrill fullrace cycles rollout kubelet newpostgres tutorial platforms windows arm64 vulnerabilities seeds'
 
@@ -298,6 +298,12 @@ section_cassandradrill() {
 section_failover() {
 	{ command -v nft && command -v ip && command -v haproxy; } >/dev/null || packages nftables iproute2 haproxy
 	TROUPE_TEST_LIMITS=1 go test -vet=off -count=1 -timeout 20m ./e2e/failover -v -failover -baseline.commit "${RELEASE:-}" | grep -Ev '^ *=== | (DBG|INF) '
+}
+
+# Counters with backups lose no answered increment in an update from the newest release, kills, freezes and a rollback.
+# The drill prints the pause after a kill, so no other section runs meanwhile.
+section_backups() {
+	go test -vet=off -count=1 -timeout 20m ./e2e/upgrade/backups -v -baseline -baseline.commit "${RELEASE:-}" | grep -Ev '^ *=== | (DBG|INF) '
 }
 
 # Three real processes under overload. Their load arrives in real time, so no other section runs meanwhile.

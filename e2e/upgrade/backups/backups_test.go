@@ -1,0 +1,238 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/baseline"
+	"github.com/troupe-go/troupe/e2e/internal/load"
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+var (
+	fromBaseline = flag.Bool("baseline", false, "update a cluster from the newest release, kill and freeze its hosts, and roll back; needs the git history")
+	kills        = flag.Int("drill.kills", 30, "how many hosts to kill")
+	backups      = flag.Int("drill.backups", 1, "the setting Backups of the updated hosts; with 0, the drill must fail")
+)
+
+const (
+	// patience limits each wait.
+	patience = 2 * time.Minute
+	// askEvery is the interval between the increments of a busy counter.
+	askEvery = 50 * time.Millisecond
+	// shortFreeze is long enough for owners to replace a silent holder, and far shorter than downing takes.
+	shortFreeze = 3 * time.Second
+)
+
+var hosts = []string{"a", "b", "c"}
+
+// deployment is a cluster of three host processes and of the test's own member, which sends all messages.
+type deployment struct {
+	*drill.Supervisor
+	service
+	own     *troupe.Node
+	program string    // path of the executable that hosts are started with
+	loaded  []*client // the counters that are under load
+}
+
+func TestNoAnsweredIncrementIsLostInAnUpdateFaultsAndARollback(t *testing.T) {
+	if !*fromBaseline {
+		t.Skip("it compiles the newest release; run it with -baseline")
+	}
+	released := baseline.Released(t).BuildCopy(t, "", "testdata/version.go")
+	working := baseline.Working(t).Build(t, "e2e/upgrade/backups", "")
+	d := deploy(t, released)
+
+	// The quiet counters receive no message from the first fault until the rollback has ended, so their
+	// states must be restored and passed on without one. Half of them share their shards with counters
+	// under load. The untouched ones don't even receive a message from the update on.
+	quiet := slices.Concat(clientForEachShard(d.busy, "quiet"), clientForEachShard(d.idle, "quiet"))
+	untouched := slices.Concat(clientForEachShard(d.busy, "untouched"), clientForEachShard(d.idle, "untouched"))
+	d.incrementOnce(slices.Concat(quiet, untouched))
+	d.underLoad(func() {
+		d.settle()
+		d.roll("update", working)
+		d.incrementOnce(quiet)
+		d.injectFaults()
+		d.roll("rollback", released)
+	})
+	d.audit("under load", d.loaded)
+	d.audit("quiet", slices.Concat(quiet, untouched))
+}
+
+func deploy(t *testing.T, program string) *deployment {
+	d := &deployment{program: program}
+	kit := multinode.New(t, multinode.Config{Timeout: patience})
+	seed := kit.FreeAddr()
+	var err error
+	d.own, err = troupe.Start(t.Context(), serviceName, troupe.Options{Args: []string{"-listen", seed, "-management", "none", "-log", "error"}}, d.setup)
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		// The hosts have been killed by now, so the member can't leave, and the error is expected.
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = d.own.Stop(ctx)
+	})
+	addrs := map[string]string{}
+	d.Supervisor = &drill.Supervisor{T: t, Kit: kit, Patience: patience, Program: func(host string) multinode.Program {
+		return multinode.Program{Path: d.program, Args: []string{
+			"-listen", addrs[host], "-seeds", seed, "-roles", hostRole, "-management", "none", "-backups", fmt.Sprint(*backups),
+		}}
+	}}
+	// The hosts join one by one, so that the order of their starts is also that of their ages in the cluster.
+	for _, host := range hosts {
+		addrs[host] = kit.FreeAddr()
+		d.Start(host)
+		d.CompleteCluster(d.own.Cluster())
+	}
+	d.loaded = clientForEachShard(d.busy, "loaded")
+	return d
+}
+
+func (d *deployment) incrementOnce(counters []*client) {
+	ctx, cancel := context.WithTimeout(d.T.Context(), patience)
+	defer cancel()
+	for _, c := range counters {
+		require.NoError(d.T, c.increment(ctx), c.name)
+	}
+}
+
+// underLoad increments the counters d.loaded while it calls do. An increment doesn't wait for the previous
+// one, because an ask that was on its way to a killed host takes its whole timeout to fail.
+func (d *deployment) underLoad(do func()) {
+	var asks sync.WaitGroup
+	defer asks.Wait()
+	load.Clients{Count: len(d.loaded), Interval: askEvery, Staggered: true, Request: func(i, _ int) error {
+		asks.Go(func() { _ = d.loaded[i].increment(context.Background()) }) // the audit counts the failures
+		return nil
+	}}.During(d.T, do)
+}
+
+// roll replaces one host after the other with the given program.
+func (d *deployment) roll(what, program string) {
+	d.program = program
+	for _, host := range d.ByAge() {
+		d.T.Logf("%s %s %s", time.Now().Format(time.TimeOnly), what, host)
+		require.Zero(d.T, d.Kit.Terminate(host), "the exit code of %s", host)
+		d.settle()
+	}
+}
+
+// injectFaults kills and freezes one host at a time, and logs the pauses after the kills.
+func (d *deployment) injectFaults() {
+	var pauses []time.Duration
+	// victim is the oldest host in every second episode, because that host also runs the shard coordinators.
+	victim := func(e *drill.Episode) string {
+		if e.N%2 == 1 {
+			return e.Victim
+		}
+		d.T.Logf("    the oldest host, %s, takes the victim's place", d.ByAge()[0])
+		return d.ByAge()[0]
+	}
+	kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
+		host, killed := victim(e), time.Now()
+		d.Kit.Kill(host)
+		pause := d.awaitAnswers(time.Now()).Sub(killed)
+		d.T.Logf("    all counters have answered after %.2f s", pause.Seconds())
+		pauses = append(pauses, pause)
+		return nil
+	}}
+	freeze := drill.Fault{Name: "freeze", Times: 6, Inject: func(e *drill.Episode) func() {
+		host, before := victim(e), d.memberNodes()
+		d.Kit.Freeze(host)
+		time.Sleep(shortFreeze) // the duration of the fault
+		return func() {
+			d.Kit.Resume(host)
+			d.awaitAnswers(time.Now())
+			require.Equal(d.T, before, d.memberNodes(), "the freeze must be too short to down a member")
+		}
+	}}
+	down := drill.Fault{Name: "freeze-until-downed", Times: 4, Inject: func(e *drill.Episode) func() {
+		host := victim(e)
+		d.Kit.Freeze(host)
+		drill.Until(d.T, patience, "the frozen host is removed", func() error {
+			return drill.Unless(len(d.memberNodes()) == len(hosts), fmt.Sprint(d.own.Cluster().Members()))
+		})
+		d.awaitAnswers(time.Now())
+		return func() {
+			// The host finds increments in its sockets, and has outdated states for them.
+			d.Kit.Resume(host)
+			d.Kit.Process(host).Wait()
+		}
+	}}
+	drill.Schedule{Nodes: hosts, Faults: []drill.Fault{kill, freeze, down}, Recover: func(*drill.Episode) { d.settle() }}.Run(d.T)
+	if len(pauses) > 0 {
+		slices.Sort(pauses)
+		d.T.Logf("measured: the gap after %d kills: median %.2f s, longest %.2f s", len(pauses), pauses[len(pauses)/2].Seconds(), slices.Max(pauses).Seconds())
+	}
+}
+
+func (d *deployment) memberNodes() (nodes []membership.Node) {
+	for _, m := range d.own.Cluster().Members() {
+		nodes = append(nodes, m.Node)
+	}
+	return nodes
+}
+
+// awaitAnswers waits until each counter under load has answered an increment that was sent after since, and
+// returns the time at which the last of them did. It fails the test if a value has gone back.
+func (d *deployment) awaitAnswers(since time.Time) (last time.Time) {
+	for _, c := range d.loaded {
+		drill.Until(d.T, patience, c.name+" answers", func() error {
+			first, err := c.firstAnswer(since)
+			require.NoError(d.T, err)
+			if first.After(last) {
+				last = first
+			}
+			return drill.Unless(!first.IsZero(), "no increment has been answered")
+		})
+	}
+	return last
+}
+
+// settle restarts the host that has exited, if any, and waits until all hosts have equal shares of all
+// shards. Backups survive the next loss only once a failover has finished, and each fault should hit
+// counters of every kind.
+func (d *deployment) settle() {
+	d.CompleteCluster(d.own.Cluster())
+	for _, counters := range []*troupe.Entities[any]{d.busy, d.idle} {
+		drill.Until(d.T, patience, "the shards of "+counters.Name()+" are balanced", func() error {
+			state, err := counters.State(d.T.Context())
+			var shares []int
+			for _, region := range state.Regions {
+				if len(region.Shards) > 0 && region.Entities >= 0 {
+					shares = append(shares, len(region.Shards))
+				}
+			}
+			equal := slices.Repeat([]int{shards / len(hosts)}, len(hosts))
+			return drill.Unless(slices.Equal(shares, equal), fmt.Sprint("the hosts have ", shares, "; error: ", err))
+		})
+	}
+	d.awaitAnswers(time.Now())
+}
+
+// audit reads the counters, and checks that they have all answered increments.
+func (d *deployment) audit(kind string, counters []*client) {
+	ctx, cancel := context.WithTimeout(d.T.Context(), patience)
+	defer cancel()
+	var sentTotal, answeredTotal int
+	for _, c := range counters {
+		state, err := actor.AskAs[State](ctx, c.ref, any(Read{}))
+		require.NoError(d.T, err, c.name)
+		sent, answered, err := c.audit(state)
+		require.NoError(d.T, err)
+		sentTotal, answeredTotal = sentTotal+sent, answeredTotal+answered
+	}
+	d.T.Logf("measured: %d counters (%s) have answered %d of %d increments, and lost none of those", len(counters), kind, answeredTotal, sentTotal)
+}
