@@ -125,4 +125,5 @@ cluster: ## measure failure detection in simulation
 
 docs: ## check the links and listings of all pages, and build and run the programs of the manual (PAGES=sharding)
 	go test -run 'Snippets|Readme' ./internal/tools/lint
+	go list -deps -test work >/dev/null # downloads the modules, because the next test builds offline
 	go test -count=1 ./e2e/manual -run '^TestProgramsPrintWhatTheirPagesShow$$' -programs '$(or $(PAGES),.)'

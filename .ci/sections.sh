@@ -386,6 +386,8 @@ section_kubelet() {
 # The programs of the manual, built from the pages' own text, and the commands that run them.
 section_manual() {
 	command -v curl >/dev/null || packages curl
+	# The test builds the programs and the command troupe with GOPROXY=off. This downloads the modules that they import.
+	go list -deps -test work >/dev/null
 	go test -vet=off -count=1 -timeout 30m ./e2e/manual -run '^TestProgramsPrintWhatTheirPagesShow$' -programs .
 }
 
