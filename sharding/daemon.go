@@ -36,10 +36,12 @@ type DaemonConfig[M any] struct {
 	// worker that fails or stops is restarted after a backoff, and a worker whose node has gone
 	// is started elsewhere, without waiting for the next check.
 	KeepAliveEvery time.Duration
-	// Backups, BackupEvery and AnswerBeforeBackup let a worker's warm state survive the loss of its
-	// node, as in [Config]. After a change of Count, all workers start cold.
-	Backups            int
-	BackupEvery        time.Duration
+	// Backups lets a worker's warm state survive the loss of its node; see [Config].Backups. After a
+	// change of Count, all workers start cold. Default 0.
+	Backups int
+	// BackupEvery is as in [Config]. Default 1 s.
+	BackupEvery time.Duration
+	// AnswerBeforeBackup is as in [Config]. Default false.
 	AnswerBeforeBackup bool
 }
 

@@ -1,6 +1,10 @@
 package warm
 
-import "math"
+import (
+	"math"
+
+	"github.com/troupe-go/troupe/internal/base/recycle"
+)
 
 // Assembly is the receiving side of a [Delivery]. It passes each state on as soon as it is complete,
 // and so keeps at most one incomplete state, of at most [SizeMax] bytes. The zero value is ready for
@@ -13,7 +17,7 @@ type Assembly struct {
 }
 
 // Add accepts p if it is the next part of its parcel, and calls complete for each state that it
-// completes. It ignores a part that is repeated or follows a gap; the result tells the sender where
+// completes. It ignores a part that is repeated or follows a gap, and may recycle the data of any other; the result tells the sender where
 // to continue. A new parcel replaces the current one, whose sender has then given up.
 func (a *Assembly) Add(p Part, complete func(id string, state []byte)) Ack {
 	if p.Parcel != a.parcel {
@@ -59,6 +63,9 @@ func (a *Assembly) extend(piece Piece) bool {
 		return false
 	}
 	a.partial.Data, a.partial.Rest = append(a.partial.Data, piece.Data...), piece.Rest
+	if piece.isPooled {
+		recycle.Put(piece.Data)
+	}
 	return true
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -39,6 +40,8 @@ type Piece struct {
 	ID   string // id of the state's entity; empty for a singleton
 	Data []byte
 	Rest uint64 // bytes of the same state that follow in later parts
+	// isPooled is set if Data is a recycled buffer, which an [Assembly] returns once it has copied the bytes.
+	isPooled bool
 }
 
 // Ack answers a [Part] that has a sender.
@@ -111,7 +114,14 @@ func ReadPart(r *wire.Reader) Part {
 	n := r.Count(3)
 	p.Pieces = slices.Grow(p.Pieces, n)
 	for ; n > 0 && r.Err() == nil; n-- {
-		p.Pieces = append(p.Pieces, Piece{ID: r.String(), Data: bytes.Clone(r.Bytes()), Rest: r.Uvarint()})
+		piece := Piece{ID: r.String(), Data: r.Bytes(), Rest: r.Uvarint()}
+		piece.isPooled = piece.Rest > 0
+		if piece.isPooled {
+			piece.Data = append(recycle.Get(len(piece.Data)), piece.Data...)
+		} else { // it may be a whole state
+			piece.Data = bytes.Clone(piece.Data)
+		}
+		p.Pieces = append(p.Pieces, piece)
 	}
 	return p
 }

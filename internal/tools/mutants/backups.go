@@ -62,8 +62,8 @@ var backups = area{
 		breaks: "an old copy returns after a host without the setting has run the shard",
 	}, {
 		name: "dropped-state-is-kept", file: "sharding/internal/copier/outlet.go",
-		old:    "\tif !drop {",
-		new:    "\tif !drop || o.id != \"\" {",
+		old:    "\tcase Kept:\n",
+		new:    "\tcase Kept, Dropped:\n",
 		breaks: "a passivated entity's state comes back",
 	}},
 }

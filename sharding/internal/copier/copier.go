@@ -145,7 +145,8 @@ func (c *Copier) unlockAndPerform() {
 	var later []func()
 	answered := make([]waiter, 0, 16)
 	c.node.Take(func(e *backup.Effect) {
-		switch s := c.shards[e.Grant]; {
+		s := c.shards[e.Grant]
+		switch {
 		case e.Action == backup.Send:
 			c.enqueue(e.To, &e.Msg)
 		case e.Action == backup.Safe || e.Action == backup.Refused:

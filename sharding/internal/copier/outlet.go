@@ -19,8 +19,10 @@ type Outlet struct {
 	id       string
 	variable warm.State
 	pid      actor.PID
-	capture  func(lifecycle.Hosted[actor.PID]) // o.captureOnTurn, which would be allocated for each visit
-	last     []byte                            // the latest state that was put; only for the entity's turn
+	// These are the methods captureOnTurn and putCurrent, which would otherwise be allocated for each copy.
+	capture func(lifecycle.Hosted[actor.PID])
+	current func() error
+	last    []byte // the latest state that was put; only for the entity's turn
 
 	mu sync.Mutex
 	// copies counts the states that were put, and settled those that are safe or have failed.
@@ -48,7 +50,7 @@ var errEntityFailed = errors.New("the entity has failed")
 // Attach gives the entity of turn an outlet. variable holds its state. Call it before the entity's PreStart.
 func (s *Shard) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, id string, variable warm.State) *Outlet {
 	o := &Outlet{shard: s, id: id, variable: variable, pid: pid, last: s.State(id)}
-	o.capture = o.captureOnTurn
+	o.capture, o.current = o.captureOnTurn, o.putCurrent
 	turn.SetOutlet(o)
 	o.Touch() // its first answer also waits for earlier changes, such as the removal of its predecessor's state
 	return o
@@ -137,28 +139,29 @@ func (o *Outlet) sendSettled() {
 
 // captureOnTurn runs between two messages of the entity.
 func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
-	if !turn.IsRunning() {
-		o.mu.Lock()
-		o.visiting = false // End follows, or the entity is still starting
-		o.mu.Unlock()
-		return
-	}
-	if err := o.put(turn.IsDone()); err != nil {
-		turn.Fail(err)
+	switch {
+	case !turn.IsRunning(): // End follows
+	case turn.IsDone():
+		o.put(nil)
+	default:
+		turn.Protect(o.current)
 	}
 }
 
-// put copies the entity's state, or its removal if drop is set. It fails if the state can't be encoded.
-func (o *Outlet) put(drop bool) (err error) {
-	var state []byte
-	if !drop {
-		// The state has probably grown a little at most, so one allocation suffices.
-		state, err = warm.Append(o.shard.copier.sys, make([]byte, 0, len(o.last)+len(o.last)/64+32), o.variable)
-	}
+// putCurrent copies the state of the running entity. It fails if that can't be encoded.
+func (o *Outlet) putCurrent() error {
+	// The state has probably grown a little at most, so one allocation suffices.
+	state, err := warm.EncodeInto(o.shard.copier.sys, make([]byte, 0, len(o.last)+len(o.last)/64+32), o.variable)
 	if err != nil {
 		o.fail(err)
 		return notBackedUp(err)
 	}
+	o.put(state)
+	return nil
+}
+
+// put copies a state, or its removal if that is nil.
+func (o *Outlet) put(state []byte) {
 	o.mu.Lock()
 	o.copies++
 	o.dirty, o.overdue, o.visiting = false, false, false
@@ -166,11 +169,10 @@ func (o *Outlet) put(drop bool) (err error) {
 	o.mu.Unlock()
 	if bytes.Equal(state, o.last) { // the answers still need the proof that this host owns the entity
 		o.shard.put(w)
-		return nil
+		return
 	}
 	o.last = state
 	o.shard.put(w, backup.Change{ID: o.id, State: state})
-	return nil
 }
 
 func notBackedUp(cause error) error {
@@ -232,10 +234,18 @@ func (o *Outlet) End(how Ending) {
 		o.timer.Stop()
 	}
 	o.mu.Unlock()
-	if how == Failed {
-		o.fail(errEntityFailed)
+	var state []byte
+	var err error
+	switch how {
+	case Failed:
+		err = errEntityFailed
+	case Kept:
+		state, err = warm.Encode(o.shard.copier.sys, o.variable)
+	}
+	if err != nil {
+		o.fail(err)
 	} else {
-		_ = o.put(how == Dropped) // the waiting answers receive the error
+		o.put(state)
 	}
 	o.variable, o.last = warm.State{}, nil // a Responder may keep the outlet for long
 }

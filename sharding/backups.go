@@ -1,0 +1,32 @@
+package sharding
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/sharding/internal/copier"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+func copierName(name string) string { return actorName(name) + ".backups" }
+
+// newCopier returns nil if this node keeps no backups.
+func (n *node) newCopier(region copier.Region) *copier.Copier {
+	c := n.config
+	if c.Backups == 0 || !n.mayHost() {
+		return nil
+	}
+	return copier.New(n.sys, copier.Settings{Path: "/system/" + copierName(n.name), Self: n.self, Every: c.BackupEvery, AnswerEarly: c.AnswerBeforeBackup}, region)
+}
+
+func (n *node) mayHost() bool {
+	return !n.config.ProxyOnly && (n.config.Role == "" || slices.Contains(n.cluster.Config().Roles, n.config.Role))
+}
+
+// checkBackedUp returns an error if the actor that create returns has no state that could be backed up. A
+// factory may reject the placeholder that it is given; each entity is then checked when it starts.
+func checkBackedUp(create func() any) error {
+	defer contain.Panic(func(*actor.PanicError) {})
+	return host.CheckBackedUp(create())
+}
