@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -69,4 +70,22 @@ func TestTheWorkForANewShardDoesNotGrowWithTheHostedShards(t *testing.T) {
 		return visits
 	}
 	require.InDelta(t, visitsPerShard(16), visitsPerShard(256), 1)
+}
+
+// The shard's actor starts on another goroutine, so the former host may answer before StartShard has
+// returned. The test spawns the actor itself, as if the region had been descheduled at that point.
+func TestAShardAcceptsWarmStatesAsSoonAsItAsksForThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		h := New(sys, Settings{Name: "t", Shards: 1, BufferMax: 8}, nil, countingRegion{wanted: new(int)})
+		former := sink{got: make(chan any, 10)}
+		g := Grant{Epoch: actor.Epoch{Count: 2}, Former: Former{Region: sys.NewRef("/test/former", former), Epoch: actor.Epoch{Count: 1}}}
+		_, err := sys.Spawn("shard", func() actor.Actor { return h.newShard(g) })
+		require.NoError(t, err)
+		require.Equal(t, GetStates{Epoch: g.Former.Epoch, AcceptsParts: true}, <-former.got)
+
+		part := warm.Part{Parcel: warm.ParcelID{Number: 1}, States: 1, Pieces: []warm.Piece{{ID: "e", Data: []byte("state")}}}
+		h.inheritPart(StatesPart{Epoch: g.Former.Epoch, Part: part}, g.Former.Region)
+		require.Equal(t, warm.Ack{Parts: 1}, <-former.got)
+	})
 }

@@ -33,7 +33,7 @@ func TestAShardThatLostItsLeaseForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
 			open()
 		}, []any{"theirs"}},
 		{"they had reached the shard", func(tab *Table, sh *entitySet, open func()) {
-			tab.routes[0].attach(sh)
+			tab.routes[0].attach(sh, sh.pid)
 			tab.RecordLeaseLoss(0)
 			sh.records.get("e").buffered = []Message{here("from a mailbox")}
 			tab.waiting.Add(1)
@@ -42,7 +42,7 @@ func TestAShardThatLostItsLeaseForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
 			open()
 		}, []any{"mine"}},
 		{"the shard has been here again", func(tab *Table, sh *entitySet, open func()) {
-			tab.routes[0].attach(sh)
+			tab.routes[0].attach(sh, sh.pid)
 			tab.discard(tab.routes[0].detach(sh))
 			_ = tab.Send(there("theirs"))
 			open()

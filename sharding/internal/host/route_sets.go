@@ -7,11 +7,15 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
-// attach makes s the hosted shard. Messages reach it only after open has delivered those that were
-// queued before.
-func (r *route) attach(s *entitySet) {
+// attach makes s the hosted shard, whose actor is shard. Messages reach it only after open has delivered
+// those that were queued before. Only the first call for s has an effect.
+func (r *route) attach(s *entitySet, shard actor.PID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if s.wasAttached {
+		return
+	}
+	s.pid, s.wasAttached = shard, true
 	r.local, r.localOpened, r.leaseLoss = s, false, leaseLoss{}
 }
 

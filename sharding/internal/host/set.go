@@ -24,6 +24,8 @@ type entitySet struct {
 	drain    any          // the lifecycle.Drain message that passivates an entity, stored as an any to save allocations
 	newInlet func(id string) *relay.Inlet
 	tookOver bool // set if the shard started soon after a crash, which one of its entities may have caused
+	// wasAttached is set once the set has become the hosted shard of its route, and stays set.
+	wasAttached bool
 
 	idle       idleClock
 	policy     *policy   // chooses the entities to evict; nil if EntitiesMax isn't set

@@ -70,7 +70,7 @@ func TestBufferedMessagesAreNotOvertaken(t *testing.T) {
 	tab, sh, entity, wanted := newTestTable(t)
 	require.NoError(t, tab.Send(there(1)))
 	require.NoError(t, tab.Send(here(2)))
-	tab.routes[0].attach(sh)
+	tab.routes[0].attach(sh, sh.pid)
 	require.NoError(t, tab.Send(there(3)))
 	require.Empty(t, entity.take())
 	require.Equal(t, 1, *wanted, "the region is told once")
@@ -85,7 +85,7 @@ func TestBufferedMessagesAreNotOvertaken(t *testing.T) {
 // The test follows the stages of a hand-off on the side of the former owner.
 func TestTheOldOwnerForwardsHeldMessagesInOrderAfterAHandOff(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
-	tab.routes[0].attach(sh)
+	tab.routes[0].attach(sh, sh.pid)
 	tab.Open(0, actor.PID{})
 	tab.Hold(0)
 	require.NoError(t, tab.Send(here("mine, behind the marker")))
@@ -129,7 +129,7 @@ func TestAClosedRouteDeclaresWhatItDrops(t *testing.T) {
 	require.NoError(t, tab.Send(here(2)))
 	tab.Close(0)
 	require.ErrorIs(t, tab.Send(here(3)), actor.ErrStopped)
-	tab.routes[0].attach(sh)
+	tab.routes[0].attach(sh, sh.pid)
 	sh.records.get("e").buffered = []Message{here(4)}
 	tab.waiting.Add(1)
 	tab.discard(tab.routes[0].detach(sh))
@@ -164,7 +164,7 @@ func TestTracesReachEntities(t *testing.T) {
 	sh.records.get("e").pid = tab.sys.NewRef("/test/traced", tracing{entity})
 	ref := newRefs(tab).get("e")
 	ref.Tell(actor.WithTrace(1, "waits"))
-	tab.routes[0].attach(sh)
+	tab.routes[0].attach(sh, sh.pid)
 	tab.Open(0, actor.PID{})
 	ref.Tell(actor.WithTrace(2, "at once"))
 	require.NoError(t, inboxOf(tab).TryTell(actor.WithTrace(Envelope{ID: "e", Hops: 1, Msg: 3}, "from afar")))
