@@ -4,10 +4,20 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/sharding/internal/backup"
 	"github.com/troupe-go/troupe/sharding/internal/copier"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
+
+// regionBackups is the region's part in the backups. Only the region's turn uses it.
+type regionBackups struct {
+	*copier.Copier
+	probing map[membership.Node]bool // the members whose answer to a probe is awaited
+	left    bool                     // set once a leaving region has given up its duties
+}
 
 func copierName(name string) string { return actorName(name) + ".backups" }
 
@@ -29,4 +39,19 @@ func (n *node) mayHost() bool {
 func checkBackedUp(create func() any) error {
 	defer contain.Panic(func(*actor.PanicError) {})
 	return host.CheckBackedUp(create())
+}
+
+// mustStay reports whether a region that has handed off its shards must stay for the copies of other
+// hosts. If not, it gives up its duties. b may be nil.
+func (b *regionBackups) mustStay(leaves *owner.Leaves, isDowned bool) bool {
+	if b == nil || b.left {
+		return false
+	}
+	if leaves.Waiting() && !isDowned && b.IsNeeded() {
+		leaves.Moved() // a failover takes longer than the phase allows; the stop budget still applies
+		return true
+	}
+	b.left = true
+	b.Step(backup.Left{})
+	return false
 }

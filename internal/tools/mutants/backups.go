@@ -46,9 +46,9 @@ var backups = area{
 		new:    "\tn.record(o, fresh[:0])\n",
 		breaks: "a lingering entity's changes are answered, but not copied",
 	}, {
-		name: "leaving-host-does-not-wait", file: "sharding/region_backups.go",
-		old:    "!r.view.Load().roster.SelfEnded() && b.IsNeeded() {",
-		new:    "r.view.Load().roster.SelfEnded() && b.IsNeeded() {",
+		name: "leaving-host-does-not-wait", file: "sharding/backups.go",
+		old:    "!isDowned && b.IsNeeded() {",
+		new:    "isDowned && b.IsNeeded() {",
 		breaks: "a host that stops after a crash takes the only copy with it",
 	}, {
 		name: "orphans-are-not-wanted", file: "sharding/internal/backup/node.go",
