@@ -50,7 +50,8 @@ func TestASilentHolderIsReplacedWithoutAFailedRequest(t *testing.T) {
 		b.drain(nodes[3])
 		b.askAll(read)
 		b.failed = 0
-		b.during(4*time.Second, func() { b.Pause(nodes[3], 4*time.Second) }, nodes[:3]...)
+		// After a longer pause, the holder would count as unreachable, and be downed together with the killed host.
+		b.during(2*time.Second, func() { b.Pause(nodes[3], 2500*time.Millisecond) }, nodes[:3]...)
 		if b.failed > 0 {
 			b.Failf("%d requests have failed", b.failed)
 		}
