@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
@@ -45,14 +46,16 @@ func consume[M any](ctx *actor.Context, name string, producer actor.Addressable,
 	if producer == nil || producer.PID().IsZero() {
 		return actor.PID{}, actor.ErrNoRecipient
 	}
-	typ := typeOf[M](ctx.System())
+	typ, outlet := typeOf[M](ctx.System()), access.Turn(ctx).Hosted().Outlet()
 	return ctx.Spawn(name, func() actor.Actor {
 		c := core.NewConsumer(cmp.Or(invite.Type, typ.goName()), cfg.window(), invite.Flow)
 		c.InvitedBy(invite)
 		if cfg.Window == 0 {
 			c.Growing()
 		}
-		return &consumer{core: c, typ: typ, producer: producer.PID(), retryEvery: cfg.retryEvery(), wrap: newDelivery[M], entity: invite.Flow != 0}
+		return &consumer{
+			core: c, typ: typ, producer: producer.PID(), retryEvery: cfg.retryEvery(), wrap: newDelivery[M], entity: invite.Flow != 0, outlet: outlet,
+		}
 	}, stopOnFailure)
 }
 
@@ -61,6 +64,8 @@ type (
 	tick         struct{}
 	gateOpen     struct{} // retry the delivery that crash-loop protection held back
 	afterConfirm struct{} // Confirm has left work for the consumer actor
+	// backedUp reports that the parent's state has been copied since it confirmed the attempt.
+	backedUp struct{ attempt *deliveries.Attempt }
 )
 
 // consumer is the child actor that runs the delivery protocol on behalf of the user's actor, its
@@ -78,6 +83,9 @@ type consumer struct {
 	pid      actor.PID
 	parent   actor.PID
 	reporter *reporter
+	// outlet is set if the parent is an entity with backups. Its confirmations then wait for the copy, as
+	// its answers do, or a crash would lose confirmed messages.
+	outlet lifecycle.Outlet[actor.PID]
 
 	mu       sync.Mutex // guards the fields below
 	core     *core.Consumer
@@ -124,6 +132,10 @@ func (c *consumer) Receive(ctx *actor.Context) {
 		c.update(ctx, func() { c.take(c.core.Step(m)) })
 	case afterConfirm:
 		c.update(ctx, func() {})
+	case backedUp:
+		c.confirm(m.attempt)
+	case actor.Failure: // the copy has failed, so the message has to be delivered again
+		ctx.Fail(m.Err)
 	case gateOpen:
 		c.update(ctx, func() { c.deliver(c.waiting) })
 	case tick:
@@ -185,10 +197,16 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 	return failure, done
 }
 
-// Confirm implements deliveries.Consumer. It runs on the goroutine that called [Delivery.Confirm], and
-// notifies the producer directly, because the parent's turn may be long and the producer could run out of
-// demand meanwhile.
+// Confirm implements deliveries.Consumer. It runs on the goroutine that called [Delivery.Confirm].
 func (c *consumer) Confirm(a *deliveries.Attempt) {
+	if c.outlet == nil || !c.outlet.Hold(lifecycle.Answer[actor.PID]{To: c.pid, From: c.parent, Msg: backedUp{a}}) {
+		c.confirm(a)
+	}
+}
+
+// confirm notifies the producer directly, because the parent's turn may be long and the producer could run
+// out of demand meanwhile.
+func (c *consumer) confirm(a *deliveries.Attempt) {
 	c.mu.Lock()
 	if c.stopped || a != c.awaited {
 		c.mu.Unlock()

@@ -48,7 +48,6 @@ func (b *regionBackups) mustStay(leaves *owner.Leaves, isDowned bool) bool {
 		return false
 	}
 	if leaves.Waiting() && !isDowned && b.IsNeeded() {
-		leaves.Moved() // a failover takes longer than the phase allows; the stop budget still applies
 		return true
 	}
 	b.left = true

@@ -1,6 +1,7 @@
 package sharding_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/handoff"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
@@ -147,5 +149,50 @@ func TestTheWorkersOfADaemonKeepTheirStatesThroughACrash(t *testing.T) {
 				w.Crash(nodes[0])
 			}
 		}
+	})
+}
+
+// withoutCopies runs test with the entity "n" on the first of two hosts. Its copies can't arrive until
+// test calls heal.
+func withoutCopies(t *testing.T, cfg func(*cluster.Cluster) sharding.Config[any], test func(s *sharding.Sharding[any], sys *actor.System, heal func())) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes := w.Start("a:1", "b:1")
+		first, second := testkit.Must(sharding.Start(nodes[0], cfg(nodes[0]))), testkit.Must(sharding.Start(nodes[1], cfg(nodes[1])))
+		time.Sleep(10 * time.Second) // both hosts register
+		require.NoError(t, second.Drain(t.Context()))
+		testkit.Must(actor.AskAs[int](t.Context(), first.Ref("n"), 0))
+		w.Stall(nodes[1])
+		test(first, nodes[0].System(), func() { w.Heal(nodes[1]) })
+	})
+}
+
+// collector also confirms each delivery.
+type collector struct{ notebook }
+
+func (c *collector) Receive(ctx *actor.Context, msg any) {
+	if d, ok := msg.(delivery.Delivery[int]); ok {
+		c.text += "x"
+		d.Confirm()
+	}
+	c.notebook.Receive(ctx, msg)
+}
+
+func collectors(node *cluster.Cluster) sharding.Config[any] {
+	cfg := notebooks(nil)
+	cfg.New = func(*sharding.Entity) actor.Receiver[any] { return &collector{} }
+	cfg.Options = []actor.SpawnOption{testkit.Must(delivery.Accept[int](node.System(), delivery.ConsumerConfig{}))}
+	return cfg
+}
+
+func TestAConfirmationWaitsForTheCopy(t *testing.T) {
+	withoutCopies(t, collectors, func(s *sharding.Sharding[any], sys *actor.System, heal func()) {
+		p := testkit.Must(delivery.NewEntityProducer[int](sys, "", s, delivery.EntityConfig{}))
+		require.NoError(t, p.Send(context.Background(), "n", 1))
+		soon, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
+		require.ErrorContains(t, p.Flush(soon), "not confirmed")
+		heal()
+		require.NoError(t, p.Close(context.Background()))
+		require.Equal(t, 1, testkit.Must(actor.AskAs[int](context.Background(), s.Ref("n"), 0)))
 	})
 }

@@ -37,6 +37,57 @@ func TestAnIdleEntityKeepsItsStateUnlessPassivateAfterIsSet(t *testing.T) {
 	})
 }
 
+func TestStatesThatWaitAfterAMoveCountTowardsEntitiesMax(t *testing.T) {
+	inBank(t, 2, func(b *bank) {
+		const limit, rounds, each = 16, 6, 40
+		b.configure = func(_ *simtest.Node, cfg *sharding.Config[request]) { cfg.EntitiesMax = limit }
+		nodes := b.open(host, host, web)[:2]
+		var afterFirst int
+		for round := range rounds {
+			b.drain(nodes[round%2])
+			for id := range each {
+				b.mustAsk(accounts+round*each+id, request{Do: deposit})
+			}
+			nodes[round%2].Do(b.region(nodes[round%2]).Resume)
+			b.Run(2 * time.Second)
+			held := b.region(nodes[round%2]).Stats().HeldBytes
+			if round == 0 {
+				afterFirst = held
+			} else if held > 2*afterFirst {
+				b.Failf("the copies have grown from %d to %d bytes", afterFirst, held)
+			}
+		}
+	})
+}
+
+func TestAFailingEntityDoesNotKeepTheOtherStatesOfItsShard(t *testing.T) {
+	inBank(t, 1, func(b *bank) {
+		b.configure = func(_ *simtest.Node, cfg *sharding.Config[request]) { cfg.Shards, cfg.PassivateAfter = 1, time.Minute }
+		nodes := b.open(host, host, web)[:2]
+		for _, n := range nodes { // the shard moves, and its accounts don't start again
+			b.drain(n)
+			n.Do(b.region(n).Resume)
+		}
+		for range 6 {
+			_, _ = b.askOnce(0, request{Do: crash})
+			b.Run(30 * time.Second)
+		}
+		b.askAll(read)
+		if len(b.reopened) != accounts-1 {
+			b.Failf("%d accounts have started cold", len(b.reopened))
+		}
+	})
+}
+
+func TestAStopDoesNotWaitLongForHostsThatTakeNoShards(t *testing.T) {
+	inBank(t, 1, func(b *bank) {
+		nodes := b.open(hosts(3)...)
+		b.drain(nodes[0])
+		b.drain(nodes[1])
+		b.Until("the host has stopped", 30*time.Second, b.Stop(nodes[2]))
+	})
+}
+
 func TestAPanicReturnsAnEntityToItsLastCopy(t *testing.T) {
 	inBank(t, 2, func(b *bank) {
 		b.open(hosts(3)...)

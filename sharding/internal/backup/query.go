@@ -46,7 +46,12 @@ func (n *Node) Bytes() (held, owned int) { return n.heldBytes, n.ownedBytes }
 
 // IsNeeded reports whether this host should postpone its exit.
 func (n *Node) IsNeeded() bool {
-	if slices.ContainsFunc(n.ownerOrder, func(o *owner) bool { return o.phase < void && o.safe < o.seq && !o.refused }) {
+	awaitsAnswer := func(o *owner) bool {
+		// If the successor has gone, only a host that stays can claim the shard again.
+		isAbandoned := o.phase == replaced && !n.mayAnswer(o.holder) && len(n.willing()) == 0
+		return o.phase < void && o.safe < o.seq && !o.refused && !isAbandoned
+	}
+	if slices.ContainsFunc(n.ownerOrder, awaitsAnswer) {
 		return true
 	}
 	return len(n.willing()) > 0 &&

@@ -46,10 +46,11 @@ type Copier struct {
 	visitor  lifecycle.Visitor[actor.PID]
 	account  *overload.Account
 	// The memory of the copies of other hosts, and that of this host's encoded states and held answers.
-	held, owned overload.Queue
-	outflow     warm.Outflow
-	lost        atomic.Uint64
-	arriving    map[arrivalKey]*arrival // only the actor uses it
+	held, owned  overload.Queue
+	outflow      warm.Outflow
+	lost         atomic.Uint64
+	transferring atomic.Bool             // whether a large message was on its way at the last tick
+	arriving     map[arrivalKey]*arrival // only the actor uses it
 
 	mu                    sync.Mutex
 	node                  *backup.Node
@@ -87,7 +88,9 @@ func (c *Copier) Receive(ctx *actor.Context) {
 		c.receivePart(m, ctx.Sender())
 	case tick:
 		c.outflow.Tick(ctx.Now(), m.every)
-		c.Step(backup.Tick{InTransit: c.reviewTransfers()})
+		inTransit := c.reviewTransfers()
+		c.transferring.Store(len(inTransit) > 0)
+		c.Step(backup.Tick{InTransit: inTransit})
 	}
 	c.flush()
 }
@@ -205,6 +208,9 @@ func (c *Copier) IsNeeded() bool {
 	defer c.mu.Unlock()
 	return c.node.IsNeeded()
 }
+
+// IsTransferring reports whether a large message is on its way to or from this host.
+func (c *Copier) IsTransferring() bool { return c.transferring.Load() }
 
 // AwaitsFailover reports whether this host has duties for a shard whose owner has been downed.
 func (c *Copier) AwaitsFailover() bool {

@@ -141,7 +141,7 @@ func (o *Outlet) sendSettled() {
 func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 	switch {
 	case !turn.IsRunning(): // End follows
-	case turn.IsDone():
+	case turn.IsRetiring():
 		o.put(nil)
 	default:
 		turn.Protect(o.current)

@@ -108,29 +108,30 @@ func (s *Shard) States() []backup.Change {
 	return s.copier.node.States(s.grant)
 }
 
-// Adopt adds the states of a warm hand-off, whose entities must not be running. It ignores them if the
-// claim has found a copy: all former hosts then keep backups, and have passed on states that are at least
-// as new.
-func (s *Shard) Adopt(states map[string][]byte) {
-	c := s.copier
-	c.mu.Lock()
-	if len(states) > 0 && !c.node.HasContinued(s.grant) {
-		changes := make([]backup.Change, 0, len(states))
-		for _, id := range slices.Sorted(maps.Keys(states)) {
-			changes = append(changes, backup.Change{ID: id, State: states[id]})
-		}
-		_, _ = c.node.Put(s.grant, changes...) // it fails only if another host has taken the shard over
+// Adopt adds the states of a warm hand-off, whose entities must not be running, and returns their ids. It
+// ignores them if the claim has found a copy: all former hosts then keep backups, and have passed on states
+// that are at least as new.
+func (s *Shard) Adopt(states map[string][]byte) (ids []string) {
+	s.copier.mu.Lock()
+	hasContinued := s.copier.node.HasContinued(s.grant)
+	s.copier.mu.Unlock()
+	if !hasContinued {
+		ids = slices.Sorted(maps.Keys(states))
+		s.set(ids, states)
 	}
-	c.unlockAndPerform()
+	return ids
 }
 
 // Drop removes the states of entities that don't run.
-func (s *Shard) Drop(states []backup.Change) {
-	for i := range states {
-		states[i].State = nil
+func (s *Shard) Drop(ids []string) { s.set(ids, nil) }
+
+func (s *Shard) set(ids []string, states map[string][]byte) {
+	changes := make([]backup.Change, len(ids))
+	for i, id := range ids {
+		changes[i] = backup.Change{ID: id, State: states[id]}
 	}
-	if len(states) > 0 {
-		s.put(waiter{}, states...)
+	if len(changes) > 0 {
+		s.put(waiter{}, changes...)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // stateParked tells a shard that a failed entity has left a state in the backup, and may never start again.
-type stateParked struct{}
+type stateParked struct{ id string }
 
 // CheckBackedUp returns an error if the state of receiver, the result of a factory, can't be backed up.
 func CheckBackedUp(receiver any) error {
@@ -43,7 +43,7 @@ func (r *record) endOutlet(o *copier.Outlet, end lifecycle.End[actor.PID], moves
 	case end.Failure != nil || r.Actor != nil: // r.Actor is still set if PostStop has panicked
 		o.End(copier.Failed)
 		if !moves {
-			r.home.pid.Tell(stateParked{})
+			r.home.pid.Tell(stateParked{r.id})
 		}
 	case !end.Done && (moves || states.forced.Load() || states.sys.Stopping() || !r.home.mayRun()):
 		o.End(copier.Kept)

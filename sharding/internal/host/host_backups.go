@@ -11,11 +11,14 @@ func (at *hosted) statesToOffer() States {
 	if offered.ByID == nil {
 		offered.ByID = map[string][]byte{}
 	}
-	for _, parked := range at.parkedStates() {
-		if offered.ByID[parked.ID] == nil {
-			offered.ByID[parked.ID] = parked.State
+	backedUp := at.backup.States()
+	at.with(func(s *entitySet) {
+		for _, c := range backedUp {
+			if s.isParked(c.ID) && offered.ByID[c.ID] == nil {
+				offered.ByID[c.ID] = c.State
+			}
 		}
-	}
+	})
 	return offered
 }
 

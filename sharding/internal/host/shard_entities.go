@@ -31,9 +31,12 @@ func (sh *shard) becomeReady(ctx *actor.Context) {
 func (sh *shard) start(ctx *actor.Context, r *record) {
 	if sh.readiness != ready {
 		sh.deferred = append(sh.deferred, r)
-	} else {
-		sh.step(ctx, r, life.Start)
+		return
 	}
+	if len(sh.parked.since) > 0 {
+		sh.unpark(r.id)
+	}
+	sh.step(ctx, r, life.Start)
 }
 
 // startID is like start, for an entity that may have been removed meanwhile.

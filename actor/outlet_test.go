@@ -1,0 +1,62 @@
+package actor_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// recordingOutlet lists its calls, and holds every answer.
+type recordingOutlet struct{ calls []any }
+
+func (o *recordingOutlet) Touch() { o.calls = append(o.calls, "touch") }
+
+func (o *recordingOutlet) Hold(a lifecycle.Answer[actor.PID]) bool {
+	o.calls = append(o.calls, a.Msg)
+	return true
+}
+
+type answerThrice struct{ actor.Returns[string] }
+
+// thriceAnswerer answers from its handler, from a callback, and from PostStop.
+type thriceAnswerer struct {
+	outlet *recordingOutlet
+	later  actor.Responder[string]
+}
+
+func (a *thriceAnswerer) PreStart(ctx *actor.Context) error {
+	access.Turn(ctx).Hosted().SetOutlet(a.outlet)
+	return nil
+}
+
+func (a *thriceAnswerer) Receive(ctx *actor.Context) {
+	request := ctx.Message().(answerThrice)
+	actor.Reply(ctx, request, "handler")
+	a.later = actor.ReplyLater(ctx, request)
+	actor.Go(ctx, func(context.Context) (any, error) { return nil, nil }, func(any, error) {
+		a.later.Reply("callback")
+		ctx.Stop(ctx.Self())
+	})
+}
+
+func (a *thriceAnswerer) PostStop(*actor.Context) { a.later.Reply("PostStop") }
+
+func TestAnOutletLearnsOfEachPossibleChangeBeforeItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, outlet := testkit.New(t, actor.Config{}), &recordingOutlet{}
+		probe := testkit.NewProbe(t, sys)
+		pid := testkit.Must(sys.Spawn("", func() actor.Actor { return &thriceAnswerer{outlet: outlet} }))
+		require.NoError(t, pid.TellFrom(answerThrice{}, probe.PID()))
+		synctest.Wait()
+		require.Equal(t, []any{"touch", "handler", "touch", "callback", "touch", "PostStop"}, outlet.calls)
+		probe.ExpectNoMessage(time.Second)
+	})
+}
