@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -86,6 +87,7 @@ type consumer struct {
 	// outlet is set if the parent is an entity with backups. Its confirmations then wait for the copy, as
 	// its answers do, or a crash would lose confirmed messages.
 	outlet lifecycle.Outlet[actor.PID]
+	held   atomic.Pointer[deliveries.Attempt] // the latest attempt whose confirmation was passed to outlet
 
 	mu       sync.Mutex // guards the fields below
 	core     *core.Consumer
@@ -135,6 +137,7 @@ func (c *consumer) Receive(ctx *actor.Context) {
 	case backedUp:
 		c.confirm(m.attempt)
 	case actor.Failure: // the copy has failed, so the message has to be delivered again
+		c.held.Store(nil)
 		ctx.Fail(m.Err)
 	case gateOpen:
 		c.update(ctx, func() { c.deliver(c.waiting) })
@@ -199,9 +202,13 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 
 // Confirm implements deliveries.Consumer. It runs on the goroutine that called [Delivery.Confirm].
 func (c *consumer) Confirm(a *deliveries.Attempt) {
-	if c.outlet == nil || !c.outlet.Hold(lifecycle.Answer[actor.PID]{To: c.pid, From: c.parent, Msg: backedUp{a}}) {
-		c.confirm(a)
+	if c.outlet != nil && c.Awaits(a) {
+		c.held.Store(a)
+		if c.outlet.Hold(lifecycle.Answer[actor.PID]{To: c.pid, From: c.parent, Msg: backedUp{a}}) {
+			return
+		}
 	}
+	c.confirm(a)
 }
 
 // confirm notifies the producer directly, because the parent's turn may be long and the producer could run
@@ -345,6 +352,12 @@ func (c *consumer) PostStop(ctx *actor.Context) {
 	c.report(ctx, func() {
 		c.stopped = true
 		c.gate.Reset()
+		// A parent that stops in order keeps the effect of the message, and makes its last copy only after
+		// its children have stopped. So that confirmation can't wait.
+		if held := c.held.Load(); held != nil && held == c.awaited && !c.outlet.HasFailed() {
+			c.awaited = nil
+			c.reports = append(c.reports, c.core.Confirm(c.stream, c.seq).Sends...)
+		}
 		c.take(c.core.FinalReport())
 	})
 }

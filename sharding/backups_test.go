@@ -166,13 +166,16 @@ func withoutCopies(t *testing.T, cfg func(*cluster.Cluster) sharding.Config[any]
 	})
 }
 
-// collector also confirms each delivery.
+// collector also confirms each delivery, and passivates itself at the message 0.
 type collector struct{ notebook }
 
 func (c *collector) Receive(ctx *actor.Context, msg any) {
 	if d, ok := msg.(delivery.Delivery[int]); ok {
 		c.text += "x"
 		d.Confirm()
+		if d.Message == 0 {
+			sharding.Passivate(ctx)
+		}
 	}
 	c.notebook.Receive(ctx, msg)
 }
@@ -194,5 +197,16 @@ func TestAConfirmationWaitsForTheCopy(t *testing.T) {
 		heal()
 		require.NoError(t, p.Close(context.Background()))
 		require.Equal(t, 1, testkit.Must(actor.AskAs[int](context.Background(), s.Ref("n"), 0)))
+	})
+}
+
+func TestAConfirmationCountsIfItsEntityStopsBeforeTheCopyIsMade(t *testing.T) {
+	withoutCopies(t, collectors, func(s *sharding.Sharding[any], sys *actor.System, heal func()) {
+		defer heal()
+		p := testkit.Must(delivery.NewEntityProducer[int](sys, "", s, delivery.EntityConfig{}))
+		soon, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
+		require.NoError(t, p.SendConfirmed(soon, "n", 0))
+		require.NoError(t, p.Close(soon))
 	})
 }

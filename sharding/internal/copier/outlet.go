@@ -23,6 +23,7 @@ type Outlet struct {
 	capture func(lifecycle.Hosted[actor.PID])
 	current func() error
 	last    []byte // the latest state that was put; only for the entity's turn
+	retired bool   // whether that was its removal, because the entity is stopping itself
 
 	mu sync.Mutex
 	// copies counts the states that were put, and settled those that are safe or have failed.
@@ -142,6 +143,7 @@ func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 	switch {
 	case !turn.IsRunning(): // End follows
 	case turn.IsRetiring():
+		o.retired = true
 		o.put(nil)
 	default:
 		turn.Protect(o.current)
@@ -198,6 +200,16 @@ func (o *Outlet) copied(number uint64, err error) {
 	o.unlockAndContinue()
 }
 
+// Fail implements lifecycle.Outlet.
+func (o *Outlet) Fail() { o.fail(errEntityFailed) }
+
+// HasFailed implements lifecycle.Outlet.
+func (o *Outlet) HasFailed() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.err != nil
+}
+
 // fail fails the answers that wait for a copy that hasn't been made, and all later ones.
 func (o *Outlet) fail(cause error) {
 	o.mu.Lock()
@@ -234,6 +246,9 @@ func (o *Outlet) End(how Ending) {
 		o.timer.Stop()
 	}
 	o.mu.Unlock()
+	if how == Kept && o.retired { // an answer may already have relied on the removal
+		how = Dropped
+	}
 	var state []byte
 	var err error
 	switch how {
