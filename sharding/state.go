@@ -3,6 +3,7 @@ package sharding
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -240,4 +241,18 @@ func (e *engine) stats() Stats {
 		stats.HeldBytes, stats.CopiesLost = e.copier.HeldBytes(), e.copier.Lost()
 	}
 	return stats
+}
+
+// addBackups fills in the Backups of the regions that have answered. If any host has the setting, it
+// does so for all of them, because the operator must also see the shards of the hosts that lack it.
+func (s *State) addBackups(answers map[membership.Node]counts) {
+	if !slices.ContainsFunc(s.Regions, func(r RegionState) bool { return answers[r.Node].hasBackups() }) {
+		return
+	}
+	for i := range s.Regions {
+		r := &s.Regions[i]
+		if c, answered := answers[r.Node]; answered {
+			r.Backups = backupsOf(r.Shards, c)
+		}
+	}
 }

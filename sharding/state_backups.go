@@ -38,12 +38,6 @@ const (
 	BackupHostsFull BackupStatus = "hosts full"
 )
 
-// shardCopy is the form of a [Backup] that hosts report to each other.
-type shardCopy struct {
-	Protection backup.Protection
-	Holder     membership.Node
-}
-
 // copyOf describes the copy of a shard that this node hosts under the given epoch.
 func copyOf(c *copier.Copier, shard uint32, epoch actor.Epoch) shardCopy {
 	protection, holder := c.Protection(backup.Grant{Shard: shard, Epoch: epoch})
@@ -67,7 +61,7 @@ func (c shardCopy) describe() Backup {
 // backupsOf returns the backups of the given shards according to c, the answer of their host. A
 // shard that c doesn't list is moving to or from that host.
 func backupsOf(shards []int, c counts) []Backup {
-	if c.support() != backup.With {
+	if !c.hasBackups() {
 		return slices.Repeat([]Backup{{Status: BackupMixedHosts}}, len(shards))
 	}
 	copies := map[int]shardCopy{}
@@ -79,18 +73,4 @@ func backupsOf(shards []int, c counts) []Backup {
 		all[i] = copies[shard].describe()
 	}
 	return all
-}
-
-// addBackups fills in the Backups of the regions that have answered. If any host has the setting, it
-// does so for all of them, because the operator must also see the shards of the hosts that lack it.
-func (s *State) addBackups(answers map[membership.Node]counts) {
-	if !slices.ContainsFunc(s.Regions, func(r RegionState) bool { return answers[r.Node].Support == backup.With }) {
-		return
-	}
-	for i := range s.Regions {
-		r := &s.Regions[i]
-		if c, answered := answers[r.Node]; answered {
-			r.Backups = backupsOf(r.Shards, c)
-		}
-	}
 }
