@@ -15,6 +15,8 @@ import (
 const (
 	// partSizeMax is the size of a part in bytes, unless the connection has small frames.
 	partSizeMax = 128 << 10
+	// pooledMin is the size in bytes from which recycling the buffer of a received piece pays.
+	pooledMin = 1 << 10
 	// pieceOverhead is an upper bound for the bytes that the numbers of a piece take on the wire.
 	pieceOverhead = 12
 )
@@ -115,10 +117,10 @@ func ReadPart(r *wire.Reader) Part {
 	p.Pieces = slices.Grow(p.Pieces, n)
 	for ; n > 0 && r.Err() == nil; n-- {
 		piece := Piece{ID: r.String(), Data: r.Bytes(), Rest: r.Uvarint()}
-		piece.isPooled = piece.Rest > 0
+		piece.isPooled = piece.Rest > 0 && len(piece.Data) >= pooledMin
 		if piece.isPooled {
 			piece.Data = append(recycle.Get(len(piece.Data)), piece.Data...)
-		} else { // it may be a whole state
+		} else { // it is small, or may be a whole state
 			piece.Data = bytes.Clone(piece.Data)
 		}
 		p.Pieces = append(p.Pieces, piece)
