@@ -120,6 +120,7 @@ func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Ty
 		}
 	}
 	cfg.KeepAliveEvery = cmp.Or(cfg.KeepAliveEvery, 10*time.Second)
+	cfg.BackupEvery = cmp.Or(cfg.BackupEvery, defaultBackupEvery)
 	e, err := startEngine(cl, cfg.Count, &settings{
 		Name: cfg.Name, Role: cfg.Role, Shards: maxWorkers, PassivateAfter: -1, Placement: LeastShards{Relative: 0.5},
 		Backups: cfg.Backups, BackupEvery: cfg.BackupEvery, AnswerBeforeBackup: cfg.AnswerBeforeBackup,
