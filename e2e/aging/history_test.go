@@ -32,6 +32,7 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 	}
 	measure := func(total int) (rows map[string]int, work usages, listPages int) {
 		park(total-parked, 32)
+		d.awaitSweep() // otherwise the sweep of all those records might count as work for the sample
 		d.exec("VACUUM ANALYZE")
 		work = d.measure(func() { park(sample, 1) })
 		list := func() {
@@ -44,7 +45,6 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 		ids := listed.take("ORDER BY id LIMIT")
 		require.Equal(t, 1, ids.calls)
 		listPages = ids.pages + listed.take("SELECT h.highest").pages // the second statement replays a saga
-		d.awaitSweep()
 		rows = map[string]int{}
 		for table := range rowsLeft {
 			rows[table] = d.number("SELECT count(*) FROM troupe." + table)
