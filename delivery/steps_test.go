@@ -88,3 +88,30 @@ func TestADuplicateFromTheConsumerIsConfirmedEvenIfItHasAReply(t *testing.T) {
 		o.requireEntries(1)
 	})
 }
+
+// Decide may take another path in the state that the second step has left, so it must not see the delivery again.
+func TestADeliveryIsNotDecidedAgainAfterItsSecondStepIsStored(t *testing.T) {
+	for name, store := range map[string]func(*office, parcel){
+		"asked": func(o *office, d parcel) {
+			second := asksToStore{holds: held(d).(holds)}
+			second.amount = 7
+			testkit.Must(actor.Ask(o.t.Context(), o.books.Ref("main"), second))
+		},
+		"with a copy of the id": func(o *office, d parcel) { o.tell(copies{d.CommandID(), 7}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inOffice(t, func(t *testing.T, o *office) {
+				o.remembered = 1
+				p, _ := o.producerFor(o.books)
+				store(o, o.send(p, "main", -1))
+				o.restartBook()
+				if name != "asked" && !o.durable { // such a copy doesn't show to which entity it was delivered
+					o.expect(-1).Confirm()
+				}
+				o.probe.ExpectNoMessage(time.Minute)
+				require.NoError(t, p.Close(t.Context()))
+				o.requireEntries(7)
+			})
+		})
+	}
+}

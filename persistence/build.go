@@ -126,7 +126,7 @@ func (e *entity) checkLimits(w *write) error {
 // maxOutcome is an upper bound on the encoded size of a command's id and replies. maxAnswers counts
 // three times, because a reply takes at least one byte and its two length prefixes add at most two
 // bytes for each of its bytes.
-const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize + journals.OriginSize
+const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize + 2*journals.OriginSize
 
 // outcomeFiller is a placeholder payload of the maximum size. It stands in for a command's id and
 // replies when limits are checked before the replies are known.
@@ -337,7 +337,7 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	if err != nil {
 		e.store.logUnstoredReply(ctx, err)
 	}
-	w.batch.events[w.outcomeAt].Payload = w.outcome.Append(nil)
+	w.batch.events[w.outcomeAt].Payload = w.step.secondOrigin().Append(w.outcome.Append(nil))
 	return nil
 }
 

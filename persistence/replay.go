@@ -296,12 +296,13 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 // readRecord decodes the bookkeeping record in a [HandledName] event, and applies it to the
 // recovery.
 func (r *recovery) readRecord(stored *Event) error {
-	o, err := journals.DecodeRecord(stored.Payload)
+	o, second, err := journals.DecodeStep(stored.Payload)
 	if err != nil {
 		return fmt.Errorf("event %d (%s): %w", stored.Seq, stored.Name, err)
 	}
 	o.At = journals.MinuteOf(stored.Time)
 	if o.Origin.IsDelivery() {
+		r.window.addSecondStep(o, second)
 		r.window.addInAnyOrder(o, nil)
 	} else {
 		r.note(o)

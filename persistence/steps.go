@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // A command with the id of a delivery isn't always a duplicate if that delivery is stored, or a later one.
@@ -16,7 +17,8 @@ import (
 //   - The program may handle one delivery in several steps. A consumer hands each attempt over only once, so
 //     the entity that it addresses recognises a second step by the attempt. But a forwarder or an asker
 //     may repeat its commands, and a copy of the id has no attempt, so each type of such a command has an
-//     entry of its own.
+//     entry of its own. If the entity is the one that the delivery addresses, a further entry notes that
+//     some second step is stored, so that a redelivery is a duplicate.
 //   - The program may confirm a delivery early, and let a later one overtake it; see gaps.go.
 
 // step is a command whose id is that of a reliable delivery.
@@ -28,6 +30,7 @@ type step struct {
 	// forwarded is set unless the attempt shows that the consumer has handed the delivery to this entity.
 	forwarded bool
 	byType    bool                // whether key and visitor are specific to the type of the command
+	second    journals.Origin     // origin of the further entry of a second step that is known by its type, or 0
 	visitor   deliveries.Visitor  // under which the entity notes its progress in the attempt
 	earlier   deliveries.Progress // what it has noted there before
 	// refusal is set if the entity can neither store the command nor drop it without the risk of an error.
@@ -59,6 +62,9 @@ func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entr
 	s.forwarded = s.attempt == nil || !s.attempt.IsAddressedTo(ctx.Self())
 	s.byType = s.forwarded || ref.IsAsker(ref.PeekSender(ctx))
 	if s.byType {
+		if !s.forwarded || s.attempt == nil && deliveries.IsDurablyAddressedTo(key.origin, ctx.Self()) {
+			s.second = key.origin.OfSecondSteps()
+		}
 		s.visitor.Command = reflect.TypeOf(message)
 		s.key.origin = key.origin.For(e.nameOfCommand(s.visitor.Command))
 	}
@@ -66,7 +72,28 @@ func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entr
 		s.earlier = s.attempt.ProgressOf(s.visitor)
 	}
 	s.known = e.commands.find(id, s.key)
+	// Only a new attempt is a redelivery. An older one carries a further step.
+	if !s.byType && !s.attempt.IsVisited() {
+		if steps := e.commands.peek(entryKey{key.key, key.origin.OfSecondSteps()}); steps.has(s.number) && !s.attempt.IsConfirmed() {
+			s.known = steps
+		}
+	}
 	return s
+}
+
+// secondOrigin returns s.second. s may be nil.
+func (s *step) secondOrigin() journals.Origin {
+	if s == nil {
+		return 0
+	}
+	return s.second
+}
+
+// addSecondStep notes that the command o is a stored second step of its delivery, unless second is 0.
+func (w *dedupWindow) addSecondStep(o outcome, second journals.Origin) {
+	if second != 0 {
+		w.addInAnyOrder(outcome{Key: o.Key, Number: o.Number, Origin: second, At: o.At}, nil)
+	}
 }
 
 // nameOfCommand returns the wire name of the command type t. Only a type that isn't registered is known by
@@ -141,6 +168,7 @@ func (e *entity) rememberStored(w *write) {
 		e.commands.add(w.outcome, nil)
 		return
 	}
+	e.commands.addSecondStep(w.outcome, s.second)
 	e.commands.addInAnyOrder(w.outcome, s.extendRun())
 }
 

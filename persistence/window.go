@@ -73,7 +73,7 @@ type entryClass struct {
 // limitsOf returns the limits for the entries of one class.
 func (l windowLimits) limitsOf(class entryClass) (always, most int) {
 	least := 0
-	if class == (entryClass{journals.DurableProducer, true}) {
+	if class.numbered && (class.kind == journals.DurableProducer || class.kind == journals.DurableSecondSteps) {
 		least = minDurableSenders
 	}
 	return max(int(l.always), least), max(int(l.most), least)
@@ -263,7 +263,7 @@ func (w *dedupWindow) all() []outcome {
 	slices.SortFunc(byAge, func(a, b *entry) int { return cmp.Compare(a.rank, b.rank) })
 	for _, volatile := range [...]bool{true, false} {
 		for _, e := range byAge {
-			if volatile == (e.Origin.Kind() == journals.VolatileProducer) {
+			if kind := e.Origin.Kind(); volatile == (kind == journals.VolatileProducer || kind == journals.VolatileSecondSteps) {
 				all = append(all, e.outcome)
 			}
 		}

@@ -45,8 +45,18 @@ func (p Producer) entityKey(entity string) (stored string, _ journals.Origin) {
 	if p.Source == "" {
 		stored, kind, hashed = volatileKey, journals.VolatileProducer, binary.BigEndian.AppendUint64(hashed, p.Incarnation)
 	}
+	return stored, hashedOrigin(kind, hashed)
+}
+
+func hashedOrigin(kind journals.OriginKind, hashed []byte) journals.Origin {
 	sum := sha256.Sum256(hashed)
-	return stored, journals.NewOrigin(kind, binary.BigEndian.Uint64(sum[:]))
+	return journals.NewOrigin(kind, binary.BigEndian.Uint64(sum[:]))
+}
+
+// IsDurablyAddressedTo reports whether origin belongs to the messages of a durable producer to the entity pid.
+// The origins of other producers don't reveal their entity.
+func IsDurablyAddressedTo(origin journals.Origin, pid actor.PID) bool {
+	return origin.Kind() == journals.DurableProducer && origin == hashedOrigin(journals.DurableProducer, []byte(pid.Name()))
 }
 
 // Consumer hands attempts to an actor, one at a time. Its methods are safe for concurrent use.
@@ -164,6 +174,13 @@ type visits struct {
 	firstVisitor Visitor
 	first        Progress
 	others       map[Visitor]Progress
+}
+
+// IsVisited reports whether any entity has noted its progress.
+func (a *Attempt) IsVisited() bool {
+	a.stream.mu.Lock()
+	defer a.stream.mu.Unlock()
+	return a.visits != nil
 }
 
 // ProgressOf returns what has been noted for v.

@@ -22,6 +22,9 @@ const (
 	DurableProducer  OriginKind = 'd' // a producer of package delivery that stores its messages
 	VolatileProducer OriginKind = 'v' // a producer of package delivery that isn't durable
 	Reminder         OriginKind = 'm' // an occurrence of a reminder
+	// These kinds are results of [Origin.OfSecondSteps].
+	DurableSecondSteps  OriginKind = 'D'
+	VolatileSecondSteps OriginKind = 'V'
 )
 
 // OriginSize is the number of bytes of a stored [Origin].
@@ -37,6 +40,15 @@ func (o Origin) For(name string) Origin {
 	hash := fnv.New64a()
 	hash.Write([]byte(name))
 	return NewOrigin(o.Kind(), uint64(o)+hash.Sum64())
+}
+
+// OfSecondSteps returns the origin under which an entity remembers that it has stored a second step of a
+// delivery with the origin o, whatever the type of that step.
+func (o Origin) OfSecondSteps() Origin {
+	if o.Kind() == DurableProducer {
+		return NewOrigin(DurableSecondSteps, uint64(o))
+	}
+	return NewOrigin(VolatileSecondSteps, uint64(o))
 }
 
 // Kind returns the kind of o, or 0 if o is zero.
@@ -58,7 +70,8 @@ func ReadOrigin(b []byte) Origin {
 	if len(b) < OriginSize {
 		return 0
 	}
-	if o := Origin(binary.BigEndian.Uint64(b)); o.IsDelivery() || o.Kind() == Reminder {
+	switch o := Origin(binary.BigEndian.Uint64(b)); o.Kind() {
+	case DurableProducer, VolatileProducer, Reminder, DurableSecondSteps, VolatileSecondSteps:
 		return o
 	}
 	return 0

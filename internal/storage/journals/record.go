@@ -84,14 +84,19 @@ func (rec Record) AppendOptional(b []byte) []byte {
 }
 
 // ReadOptional reverses [Record.AppendOptional]. It ignores further bytes, which a later release may add.
-func (rec *Record) ReadOptional(b []byte) {
+// second is the further origin of the record of a second step, or 0; see [DecodeStep].
+func (rec *Record) ReadOptional(b []byte) (second Origin) {
 	if len(b) >= RequestSize && b[0] == requestMark {
 		rec.Request, b = Request(binary.BigEndian.Uint64(b[1:])), b[RequestSize:]
 	}
 	rec.Origin = ReadOrigin(b)
-	if rec.Origin != 0 && len(b) > OriginSize && b[OriginSize] == gapsMark {
+	if rec.Origin == 0 {
+		return 0
+	}
+	if len(b) > OriginSize && b[OriginSize] == gapsMark {
 		rec.Gaps = GapsOf(bytes.Clone(wire.NewReader(b[OriginSize+1:]).Bytes()))
 	}
+	return ReadOrigin(b[OriginSize:])
 }
 
 // appendFixed appends the parts that every record has. A snapshot holds only those, because its records
@@ -116,12 +121,20 @@ func readRecord(r *wire.Reader) Record {
 
 // DecodeRecord reverses [Record.Append]. With an error, it returns the part that it could read.
 func DecodeRecord(payload []byte) (Record, error) {
+	rec, _, err := DecodeStep(payload)
+	return rec, err
+}
+
+// DecodeStep is like [DecodeRecord], and also returns the origin that follows the record of a second step,
+// or 0. That is a result of [Origin.OfSecondSteps]. The record of a single command has no gaps, so it
+// takes their place.
+func DecodeStep(payload []byte) (rec Record, second Origin, _ error) {
 	r := wire.NewReader(payload)
-	rec := readRecord(r)
+	rec = readRecord(r)
 	if r.Err() == nil {
-		rec.ReadOptional(r.Rest())
+		second = rec.ReadOptional(r.Rest())
 	}
-	return rec, r.Err()
+	return rec, second, r.Err()
 }
 
 // WrapSnapshot returns the name and payload to store for a snapshot that holds records as well as
