@@ -7,6 +7,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Commit 98f4f4743 has introduced this format.
+func TestTheStoredFormatOfASecondStepIsStable(t *testing.T) {
+	for stored, kind := range map[string]OriginKind{
+		"01610700" + "6400000000000009" + "4400000000000002": DurableProducer,
+		"01610700" + "7600000000000009" + "5600000000000002": VolatileProducer,
+	} {
+		rec, second := Record{Key: "a", Number: 7, Origin: NewOrigin(kind, 9)}, NewOrigin(kind, 2).OfSecondSteps()
+		payload := second.Append(rec.Append(nil))
+		require.Equal(t, stored, hex.EncodeToString(payload))
+		back, secondBack, err := DecodeStep(payload)
+		require.NoError(t, err)
+		require.Equal(t, rec, back)
+		require.Equal(t, second, secondBack)
+	}
+}
+
 // Release 0.10 ignores the bytes after a record's values.
 func TestTheStoredFormOfAnOriginIsStable(t *testing.T) {
 	for stored, rec := range map[string]Record{
