@@ -114,11 +114,15 @@ type bank struct {
 	// configure changes the config of the processes that start from now on.
 	configure func(n *simtest.Node, cfg *sharding.Config[request])
 	regions   map[*cluster.Cluster]*sharding.Sharding[request]
-	openings  int
-	newest    map[int]statement // the newest answer of each account
-	deposits  map[string]bool   // the answers to deposits, none of which may be given twice
-	reopened  []string          // describes each answer that has come from a cold start
-	failed    int
+	// founders is the number of nodes that form the cluster. All are seeds, because a node whose seeds have
+	// all left would start a second cluster, with accounts of its own.
+	founders int
+	openings int
+	newest   map[int]statement // the newest answer of each account
+	deposits map[string]bool   // the answers to deposits, none of which may be given twice
+	reopened []string          // describes each answer that has come from a cold start
+	failed   int
+	slowest  time.Duration // the longest wait for an answer
 }
 
 func inBank(t *testing.T, seeds int, script func(b *bank)) {
@@ -149,7 +153,7 @@ func (b *bank) add(role string) *simtest.Node {
 		roles = append(roles, host)
 	}
 	var seeds []string
-	for i := range max(3, len(b.Nodes())+1) {
+	for i := range max(3, b.founders, len(b.Nodes())+1) {
 		seeds = append(seeds, fmt.Sprint("n", i))
 	}
 	return b.Node(name, simtest.Clustered{Seeds: seeds, Roles: roles, Open: func(n *simtest.Node, cl *cluster.Cluster) error {
@@ -178,6 +182,7 @@ func (b *bank) startAccounts(n *simtest.Node, cl *cluster.Cluster) {
 
 // open forms a cluster with nodes of the given roles, and makes a deposit into every account.
 func (b *bank) open(roles ...string) []*simtest.Node {
+	b.founders = len(roles)
 	for _, role := range roles {
 		b.add(role)
 	}
@@ -238,12 +243,13 @@ func (b *bank) ask(c *simtest.Client, id int, r request) (statement, error) {
 		if b.region(n) == nil {
 			return statement{}, errors.New("the node has no accounts")
 		}
-		before := b.newest[id]
+		before, began := b.newest[id], b.Elapsed()
 		got, err := actor.Ask(ctx, b.region(n).Ref(strconv.Itoa(id)), r)
 		if err != nil {
 			b.failed++
 			return got, err
 		}
+		b.slowest = max(b.slowest, b.Elapsed()-began)
 		key, isDeposit := fmt.Sprint(id, got), r.Do == deposit || r.Do == depositLater
 		if isBehind(got, before) || isDeposit && b.deposits[key] {
 			b.Failf("account %d has gone back: it answers %v after %v", id, got, before)

@@ -49,11 +49,11 @@ func TestASilentHolderIsReplacedWithoutAFailedRequest(t *testing.T) {
 		nodes := b.open(hosts(4)...)
 		b.drain(nodes[3])
 		b.askAll(read)
-		b.failed = 0
+		b.failed, b.slowest = 0, 0
 		// After a longer pause, the holder would count as unreachable, and be downed together with the killed host.
 		b.during(2*time.Second, func() { b.Pause(nodes[3], 2500*time.Millisecond) }, nodes[:3]...)
-		if b.failed > 0 {
-			b.Failf("%d requests have failed", b.failed)
+		if b.failed > 0 || b.slowest > 2*time.Second {
+			b.Failf("%d requests have failed, and the slowest answer took %v", b.failed, b.slowest)
 		}
 		b.runUpTo(time.Second) // the former holder may be back with its old copy
 		b.kill(b.anyOf(nodes[:3]))
