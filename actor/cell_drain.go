@@ -235,7 +235,7 @@ func (c *cell) handUnhandledToHost(last Actor) []envelope {
 	if host == nil || host.HostKind() == lifecycle.SelfDraining {
 		return c.leftovers()
 	}
-	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
+	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0, Retired: hostedTurn{c}.IsRetiring()}
 	stashed := 0
 	if c.isMoving() {
 		c.undoUnstash()

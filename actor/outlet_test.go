@@ -19,9 +19,11 @@ type recordingOutlet struct{ calls []any }
 
 func (o *recordingOutlet) Touch() { o.calls = append(o.calls, "touch") }
 
+func (o *recordingOutlet) TouchFor(any) { o.Touch() }
+
 func (o *recordingOutlet) Fail() { o.calls = append(o.calls, "fail") }
 
-func (*recordingOutlet) HasFailed() bool { return false }
+func (*recordingOutlet) HoldCall(func(error)) bool { return false }
 
 func (o *recordingOutlet) Hold(a lifecycle.Answer[actor.PID]) bool {
 	o.calls = append(o.calls, a.Msg)

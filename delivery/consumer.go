@@ -65,8 +65,6 @@ type (
 	tick         struct{}
 	gateOpen     struct{} // retry the delivery that crash-loop protection held back
 	afterConfirm struct{} // Confirm has left work for the consumer actor
-	// backedUp reports that the parent's state has been copied since it confirmed the attempt.
-	backedUp struct{ attempt *deliveries.Attempt }
 )
 
 // consumer is the child actor that runs the delivery protocol on behalf of the user's actor, its
@@ -87,7 +85,9 @@ type consumer struct {
 	// outlet is set if the parent is an entity with backups. Its confirmations then wait for the copy, as
 	// its answers do, or a crash would lose confirmed messages.
 	outlet lifecycle.Outlet[actor.PID]
-	held   atomic.Pointer[deliveries.Attempt] // the latest attempt whose confirmation was passed to outlet
+	held   atomic.Pointer[heldConfirmation] // the latest one that has waited for a copy
+	// receivers is set once a delivery has been forwarded to an entity with backups. Writers hold mu.
+	receivers atomic.Pointer[receivers]
 
 	mu       sync.Mutex // guards the fields below
 	core     *core.Consumer
@@ -134,11 +134,8 @@ func (c *consumer) Receive(ctx *actor.Context) {
 		c.update(ctx, func() { c.take(c.core.Step(m)) })
 	case afterConfirm:
 		c.update(ctx, func() {})
-	case backedUp:
-		c.confirm(m.attempt)
-	case actor.Failure: // the copy has failed, so the message has to be delivered again
-		c.held.Store(nil)
-		ctx.Fail(m.Err)
+	case *heldConfirmation:
+		c.release(ctx, m)
 	case gateOpen:
 		c.update(ctx, func() { c.deliver(c.waiting) })
 	case tick:
@@ -202,13 +199,9 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 
 // Confirm implements deliveries.Consumer. It runs on the goroutine that called [Delivery.Confirm].
 func (c *consumer) Confirm(a *deliveries.Attempt) {
-	if c.outlet != nil && c.Awaits(a) {
-		c.held.Store(a)
-		if c.outlet.Hold(lifecycle.Answer[actor.PID]{To: c.pid, From: c.parent, Msg: backedUp{a}}) {
-			return
-		}
+	if c.outlet == nil && c.receivers.Load() == nil || !c.hold(a) {
+		c.confirm(a)
 	}
-	c.confirm(a)
 }
 
 // confirm notifies the producer directly, because the parent's turn may be long and the producer could run
@@ -349,12 +342,11 @@ func (c *consumer) deliver(delivery any) {
 
 // PostStop reports the last confirmation, so that the message isn't delivered again.
 func (c *consumer) PostStop(ctx *actor.Context) {
+	safe := c.awaitHeld(ctx)
 	c.report(ctx, func() {
 		c.stopped = true
 		c.gate.Reset()
-		// A parent that stops in order keeps the effect of the message, and makes its last copy only after
-		// its children have stopped. So that confirmation can't wait.
-		if held := c.held.Load(); held != nil && held == c.awaited && !c.outlet.HasFailed() {
+		if safe != nil && safe == c.awaited {
 			c.awaited = nil
 			c.reports = append(c.reports, c.core.Confirm(c.stream, c.seq).Sends...)
 		}

@@ -200,13 +200,65 @@ func TestAConfirmationWaitsForTheCopy(t *testing.T) {
 	})
 }
 
-func TestAConfirmationCountsIfItsEntityStopsBeforeTheCopyIsMade(t *testing.T) {
+func TestTheLastConfirmationOfAStoppingEntityWaitsForTheCopy(t *testing.T) {
 	withoutCopies(t, collectors, func(s *sharding.Sharding[any], sys *actor.System, heal func()) {
-		defer heal()
 		p := testkit.Must(delivery.NewEntityProducer[int](sys, "", s, delivery.EntityConfig{}))
+		require.NoError(t, p.Send(context.Background(), "n", 0))
 		soon, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		require.NoError(t, p.SendConfirmed(soon, "n", 0))
-		require.NoError(t, p.Close(soon))
+		require.ErrorContains(t, p.Flush(soon), "not confirmed")
+		heal()
+		require.NoError(t, p.Close(context.Background()), "the entity stops at each delivery of that message")
+	})
+}
+
+// quitter stops itself at the end of a long turn, when it has received a text.
+type quitter struct{ notebook }
+
+func (q *quitter) Receive(ctx *actor.Context, msg any) {
+	if _, quits := msg.(string); quits {
+		time.Sleep(500 * time.Millisecond)
+		ctx.Stop(ctx.Self())
+	}
+	q.notebook.Receive(ctx, msg)
+}
+
+func TestAnEntityThatStopsItselfDuringAMoveDropsItsState(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		cfg := notebooks(nil)
+		cfg.New = func(*sharding.Entity) actor.Receiver[any] { return &quitter{} }
+		owner, other := ownerAndOther(t, w, cfg)
+		other.Ref("n").Tell("quit")
+		time.Sleep(10 * time.Millisecond) // the turn has begun
+		w.Stop(owner)
+		time.Sleep(time.Minute)
+		require.Zero(t, testkit.Must(actor.AskAs[int](t.Context(), other.Ref("n"), 0)))
+	})
+}
+
+// deliveryForwarder passes the deliveries of a producer on to an entity.
+type deliveryForwarder struct {
+	producer actor.PID
+	to       actor.Addressable
+}
+
+func (f deliveryForwarder) PreStart(ctx *actor.Context) error {
+	_, err := delivery.Consume[int](ctx, f.producer, delivery.ConsumerConfig{})
+	return err
+}
+
+func (f deliveryForwarder) Receive(ctx *actor.Context) { ctx.Tell(f.to, ctx.Message()) }
+
+func TestTheConfirmationOfAForwardedDeliveryWaitsForTheCopyOfItsReceiver(t *testing.T) {
+	withoutCopies(t, collectors, func(s *sharding.Sharding[any], sys *actor.System, heal func()) {
+		p := testkit.Must(delivery.NewProducer[int](sys, "", delivery.ProducerConfig{}))
+		testkit.Must(sys.Spawn("", func() actor.Actor { return deliveryForwarder{p.PID(), s.Ref("n")} }))
+		require.NoError(t, p.Send(context.Background(), 1))
+		soon, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
+		require.ErrorContains(t, p.Flush(soon), "not confirmed")
+		heal()
+		require.NoError(t, p.Close(context.Background()))
+		require.Equal(t, 1, testkit.Must(actor.AskAs[int](context.Background(), s.Ref("n"), 0)))
 	})
 }

@@ -65,6 +65,14 @@ type Consumer interface {
 	Confirm(a *Attempt)
 	// Awaits reports whether a has yet to be confirmed.
 	Awaits(a *Attempt) bool
+	// AwaitCopy makes a later confirmation of a wait for the copy of an entity that has received a.
+	AwaitCopy(a *Attempt, of Backup)
+}
+
+// Backup is the backup of an entity's state.
+type Backup interface {
+	// HoldCall reports whether the current state isn't safe yet. If so, it later calls then with the result.
+	HoldCall(then func(error)) bool
 }
 
 // Stream is one connection from a producer to a consumer. An entity receives no message twice within a
@@ -130,6 +138,9 @@ func (a *Attempt) IsAddressedTo(pid actor.PID) bool {
 
 // Confirm confirms the message to its consumer.
 func (a *Attempt) Confirm() { a.stream.consumer.Confirm(a) }
+
+// AwaitCopy makes a later confirmation wait for the copy of an entity that has received a.
+func (a *Attempt) AwaitCopy(of Backup) { a.stream.consumer.AwaitCopy(a, of) }
 
 // IsConfirmed reports whether [Attempt.Confirm] was called in time. If the consumer had already stopped,
 // the message is delivered again.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/backup"
 )
@@ -45,6 +46,7 @@ type Copier struct {
 	pid      actor.PID
 	visitor  lifecycle.Visitor[actor.PID]
 	account  *overload.Account
+	attempts deliveries.Finder
 	// The memory of the copies of other hosts, and that of this host's encoded states and held answers.
 	held, owned  overload.Queue
 	outflow      warm.Outflow

@@ -23,7 +23,6 @@ type Outlet struct {
 	capture func(lifecycle.Hosted[actor.PID])
 	current func() error
 	last    []byte // the latest state that was put; only for the entity's turn
-	retired bool   // whether that was its removal, because the entity is stopping itself
 
 	mu sync.Mutex
 	// copies counts the states that were put, and settled those that are safe or have failed.
@@ -41,9 +40,10 @@ type Outlet struct {
 // heldAnswer is an answer that waits for a copy.
 type heldAnswer struct {
 	lifecycle.Answer[actor.PID]
-	copy uint64 // the number of that copy
-	size int    // bytes that are counted against the memory limit
-	err  error  // set if the copy has failed
+	then func(error) // if set, it is called instead of sending an answer
+	copy uint64      // the number of that copy
+	size int         // bytes that are counted against the memory limit
+	err  error       // set if the copy has failed
 }
 
 var errEntityFailed = errors.New("the entity has failed")
@@ -67,6 +67,15 @@ func (o *Outlet) Touch() {
 	}
 }
 
+// TouchFor implements lifecycle.Outlet. If msg contains a delivery, the entity may confirm it although
+// another actor is its consumer.
+func (o *Outlet) TouchFor(msg any) {
+	o.Touch()
+	if a := o.shard.copier.attempts.First(msg); a != nil {
+		a.AwaitCopy(o)
+	}
+}
+
 func (o *Outlet) intervalOver() {
 	o.mu.Lock()
 	o.timer, o.overdue = nil, o.dirty
@@ -75,22 +84,31 @@ func (o *Outlet) intervalOver() {
 
 // Hold implements lifecycle.Outlet.
 func (o *Outlet) Hold(a lifecycle.Answer[actor.PID]) bool {
+	return o.hold(heldAnswer{Answer: a})
+}
+
+// HoldCall implements lifecycle.Outlet.
+func (o *Outlet) HoldCall(then func(error)) bool { return o.hold(heldAnswer{then: then}) }
+
+func (o *Outlet) hold(held heldAnswer) bool {
 	c := o.shard.copier
 	if c.settings.AnswerEarly {
 		return false
 	}
-	size := int(c.account.SizeOf(a.Msg))
+	if held.then == nil {
+		held.size = int(c.account.SizeOf(held.Msg))
+	}
 	o.mu.Lock()
 	if !o.dirty && o.settled == o.copies && len(o.answers) == 0 && !o.sending && o.err == nil {
 		o.mu.Unlock()
 		return false
 	}
-	held := heldAnswer{Answer: a, copy: o.copies, size: size, err: o.err}
+	held.copy, held.err = o.copies, o.err
 	if o.dirty && o.err == nil {
 		held.copy++
 	}
 	o.answers = append(o.answers, held)
-	c.count(&c.owned, size)
+	c.count(&c.owned, held.size)
 	o.unlockAndContinue()
 	return true
 }
@@ -121,7 +139,9 @@ func (o *Outlet) sendSettled() {
 	for o.hasSettledAnswer() {
 		a := o.answers[0]
 		o.mu.Unlock()
-		if retry := c.visitor.Release(a.Answer, a.err); retry != nil {
+		if a.then != nil {
+			a.then(a.err)
+		} else if retry := c.visitor.Release(a.Answer, a.err); retry != nil {
 			retry(func() { c.sys.Clock().AfterFunc(0, o.sendSettled) })
 			return
 		}
@@ -141,9 +161,8 @@ func (o *Outlet) sendSettled() {
 // captureOnTurn runs between two messages of the entity.
 func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 	switch {
-	case !turn.IsRunning(): // End follows
+	case !turn.IsIntact(): // End follows
 	case turn.IsRetiring():
-		o.retired = true
 		o.put(nil)
 	default:
 		turn.Protect(o.current)
@@ -203,13 +222,6 @@ func (o *Outlet) copied(number uint64, err error) {
 // Fail implements lifecycle.Outlet.
 func (o *Outlet) Fail() { o.fail(errEntityFailed) }
 
-// HasFailed implements lifecycle.Outlet.
-func (o *Outlet) HasFailed() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.err != nil
-}
-
 // fail fails the answers that wait for a copy that hasn't been made, and all later ones.
 func (o *Outlet) fail(cause error) {
 	o.mu.Lock()
@@ -246,9 +258,6 @@ func (o *Outlet) End(how Ending) {
 		o.timer.Stop()
 	}
 	o.mu.Unlock()
-	if how == Kept && o.retired { // an answer may already have relied on the removal
-		how = Dropped
-	}
 	var state []byte
 	var err error
 	switch how {

@@ -45,7 +45,7 @@ func (r *record) endOutlet(o *copier.Outlet, end lifecycle.End[actor.PID], moves
 		if !moves {
 			r.home.pid.Tell(stateParked{r.id})
 		}
-	case !end.Done && (moves || states.forced.Load() || states.sys.Stopping() || !r.home.mayRun()):
+	case !end.Retired && (moves || states.forced.Load() || states.sys.Stopping() || !r.home.mayRun()):
 		o.End(copier.Kept)
 	default:
 		o.End(copier.Dropped)
