@@ -13,7 +13,7 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109025312-4d8f4fce8f7d
+	github.com/troupe-go/troupe v0.0.0-20270109113438-971d18eabb46
 	github.com/troupe-go/troupe/httpapi v0.0.0-20270108121429-67f95f1b95ea
 	github.com/troupe-go/troupe/kafka v0.0.0-20270108121429-67f95f1b95ea
 	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270108121429-67f95f1b95ea
