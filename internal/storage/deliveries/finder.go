@@ -3,15 +3,15 @@ package deliveries
 import (
 	"reflect"
 	"slices"
-	"sync"
 
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // Finder finds the attempts in commands. It examines each type only once. The zero value is ready for
 // use, and safe for concurrent use.
 type Finder struct {
-	paths [places]sync.Map // maps a type to the result of pathsIn
+	paths [places]concurrent.Map // maps a type to the result of pathsIn
 }
 
 // Find returns the attempt of the delivery in command whose id has the given origin and number, or nil if
