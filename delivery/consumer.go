@@ -139,6 +139,9 @@ func (c *consumer) Receive(ctx *actor.Context) {
 	case gateOpen:
 		c.update(ctx, func() { c.deliver(c.waiting) })
 	case tick:
+		if h := c.held.Load(); h != nil && h.settled.IsOpen() && c.Awaits(h.attempt) { // its notice may have met a full mailbox
+			c.release(ctx, h)
+		}
 		c.update(ctx, func() {
 			c.deliver(c.waiting)
 			c.take(c.core.Tick())
