@@ -334,6 +334,7 @@ func TestTheStopOfItsParentWaitsForTheCommandsThatAReplicaHasStashed(t *testing.
 			require.NoError(t, err)
 			parent.Tell("start")
 			time.Sleep(time.Second)
+			synctest.Wait() // unlike the sleep, this orders the actor's write of replica before the read below
 			if c.parentFails {
 				parent.Tell(errors.New("out of order"))
 			} else {
