@@ -86,7 +86,8 @@ type consumer struct {
 	// its answers do, or a crash would lose confirmed messages.
 	outlet lifecycle.Outlet[actor.PID]
 	held   atomic.Pointer[heldConfirmation] // the latest one that has waited for a copy
-	// receivers is set once a delivery has been forwarded to an entity with backups. Writers hold mu.
+	// receivers lists the entities with backups to which the current delivery has been forwarded. It
+	// is nil if there are none. Writers hold mu; it is atomic so that Confirm can check it without mu.
 	receivers atomic.Pointer[receivers]
 
 	mu       sync.Mutex // guards the fields below
@@ -139,7 +140,9 @@ func (c *consumer) Receive(ctx *actor.Context) {
 	case gateOpen:
 		c.update(ctx, func() { c.deliver(c.waiting) })
 	case tick:
-		if h := c.held.Load(); h != nil && h.settled.IsOpen() && c.Awaits(h.attempt) { // its notice may have met a full mailbox
+		// The notice that a copy has finished is sent only once. If it was dropped, the parent would
+		// otherwise receive no further message.
+		if h := c.held.Load(); h != nil && h.settled.IsOpen() && c.Awaits(h.attempt) {
 			c.release(ctx, h)
 		}
 		c.update(ctx, func() {
@@ -216,6 +219,7 @@ func (c *consumer) confirm(a *deliveries.Attempt) {
 		return
 	}
 	c.awaited = nil
+	c.forgetReceivers()
 	defer c.offerReportsAndUnlock()
 	c.gate.Done()
 	c.take(c.core.Confirm(c.stream, c.seq))
@@ -348,6 +352,7 @@ func (c *consumer) PostStop(ctx *actor.Context) {
 	safe := c.awaitHeld(ctx)
 	c.report(ctx, func() {
 		c.stopped = true
+		c.forgetReceivers()
 		c.gate.Reset()
 		if safe != nil && safe == c.awaited {
 			c.awaited = nil

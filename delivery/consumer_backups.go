@@ -20,9 +20,9 @@ type heldConfirmation struct {
 // holder. Afterwards the message stays unconfirmed, and is delivered again.
 const lastCopyWithin = 3 * time.Second
 
-// receivers lists the backups of the entities to which one attempt has been forwarded. It never changes.
+// receivers is a linked list of the backups of the entities to which a delivery has been forwarded. Its
+// elements never change, so a held confirmation can read them without the consumer's lock.
 type receivers struct {
-	attempt *deliveries.Attempt
 	backup  deliveries.Backup
 	earlier *receivers
 }
@@ -34,36 +34,43 @@ func (c *consumer) AwaitCopy(a *deliveries.Attempt, of deliveries.Backup) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if a != c.awaited {
+	if c.stopped || a != c.awaited {
 		return
 	}
-	earlier := c.receiversOf(a)
+	earlier := c.receivers.Load()
 	for r := earlier; r != nil; r = r.earlier {
 		if r.backup == of {
 			return
 		}
 	}
-	c.receivers.Store(&receivers{a, of, earlier})
+	c.receivers.Store(&receivers{of, earlier})
 }
 
-func (c *consumer) receiversOf(a *deliveries.Attempt) *receivers {
-	if r := c.receivers.Load(); r != nil && r.attempt == a {
-		return r
+// forgetReceivers empties the list of receivers when the current delivery is confirmed or the consumer
+// stops. Otherwise the list would keep their backups alive, and later confirmations would take the slow
+// path through hold. The caller must hold mu, and call this before the next delivery begins, because
+// it would otherwise remove the receivers of that delivery.
+func (c *consumer) forgetReceivers() {
+	if c.receivers.Load() != nil { // most deliveries have none, and a load is cheaper than a store
+		c.receivers.Store(nil)
 	}
-	return nil
 }
 
 // hold reports whether the confirmation of a has to wait for a copy.
 func (c *consumer) hold(a *deliveries.Attempt) bool {
-	if !c.Awaits(a) {
+	// A program may confirm a twice. Without the lock, the first confirmation could take effect after
+	// the check, and this call would then use the receivers of the next delivery, and replace its c.held.
+	c.mu.Lock()
+	if a != c.awaited {
+		c.mu.Unlock()
 		return false
 	}
-	all := c.receiversOf(a)
-	if c.outlet != nil {
-		all = &receivers{a, c.outlet, all}
-	}
-	h := &heldConfirmation{attempt: a}
+	all, h := c.receivers.Load(), &heldConfirmation{attempt: a}
 	c.held.Store(h)
+	c.mu.Unlock()
+	if c.outlet != nil {
+		all = &receivers{c.outlet, all}
+	}
 	isHeld := c.holdForAny(h, all)
 	if !isHeld {
 		h.settled.Open()
