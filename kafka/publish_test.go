@@ -63,7 +63,7 @@ func startOutbox(t *testing.T, cfg kafka.PublisherConfig, c projection.Config) *
 	return o
 }
 
-// note stores events of one id in one commit.
+// note stores events of one id in one atomic write. Each event has an offset of its own.
 func (o *outbox) note(id string, texts ...string) {
 	var events []persistence.Event
 	for _, text := range texts {
@@ -73,6 +73,14 @@ func (o *outbox) note(id string, texts ...string) {
 		events = append(events, persistence.Event{Seq: o.seqs[id], Name: name, Payload: payload, Time: time.Now()})
 	}
 	require.NoError(o.t, o.Backend().Store.Append(o.t.Context(), id, actor.Epoch{}, events))
+}
+
+// offsetOf returns the position of a stored event in the journal.
+func (o *outbox) offsetOf(id string, seq uint64) persistence.Offset {
+	o.t.Helper()
+	offset, err := o.Backend().Store.OffsetOf(o.t.Context(), id, seq)
+	require.NoError(o.t, err)
+	return offset
 }
 
 func (o *outbox) ask(request actor.Request[projection.Status]) projection.Status {
@@ -238,11 +246,16 @@ func TestABrokerOutageIsReportedSkipsNothingAndClears(t *testing.T) {
 	cfg.AckTimeout, cfg.DeadLetterTopic = time.Second, b.Topic(1)
 	o := startOutbox(t, cfg, projection.Config{})
 	o.note("note/a", "1", "2")
-	before := o.catchUp()
+	o.catchUp()
 	b.Kill()
 	o.note("note/a", "3", "4")
 	during := o.awaitFinding("projection-stuck", "connection refused")
-	require.Equal(t, before.Offset, during.Offset, "progress needs an acknowledgement")
+	// The node records the projection's hold on deletions in the same journal, in the background. If
+	// that record lands between events 2 and 3, the projection passes it without needing the broker.
+	// So the offset may move during the outage, but it must stay between those two events.
+	acknowledged, waiting := o.offsetOf("note/a", 2), o.offsetOf("note/a", 3)
+	require.False(t, during.Offset.Before(acknowledged), "the offset %v is before the acknowledged event at %v", during.Offset, acknowledged)
+	require.True(t, during.Offset.Before(waiting), "the offset %v includes the unacknowledged event at %v", during.Offset, waiting)
 	require.Zero(t, during.Failing)
 	o.Restart() // an outage doesn't hold up a stop
 	b.Restart()
