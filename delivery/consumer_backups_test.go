@@ -2,8 +2,11 @@ package delivery
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -165,4 +168,102 @@ func TestARepeatedConfirmationLeavesTheReceiversOfTheNextDelivery(t *testing.T) 
 		secondBackup.finish(nil)
 		require.True(t, second.attempt.IsConfirmed())
 	})
+}
+
+func TestAStoppingConsumerWaitsForTheLastCopyOnlyForALimitedTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		copyTakes time.Duration
+		copyErr   error
+		stopTakes time.Duration
+		next      int // first message that the next consumer receives
+	}{
+		"the copy is in time":  {copyTakes: lastCopyWithin - time.Millisecond, stopTakes: lastCopyWithin - time.Millisecond, next: 2},
+		"the copy is too late": {copyTakes: lastCopyWithin + time.Millisecond, stopTakes: lastCopyWithin, next: 1},
+		"the copy fails":       {copyTakes: time.Second, copyErr: errors.New("no holder"), stopTakes: time.Second, next: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withForwarding(t, actor.Config{}, func(t *testing.T, f *forwarding) {
+				backup := &fakeBackup{}
+				d := f.expect(1, backup)
+				d.Confirm()
+				began := time.Now()
+				time.AfterFunc(c.copyTakes, func() { backup.complete(c.copyErr) })
+				f.sys.StopActor(f.consumer)
+				testkit.ExpectAs[actor.Terminated](f.probe)
+				require.Equal(t, c.stopTakes, time.Since(began))
+				f.probe.ExpectNoMessage(time.Second) // a late copy finishes meanwhile
+				require.Equal(t, c.next == 2, d.attempt.IsConfirmed())
+				f.startConsumer()
+				f.expect(c.next)
+			})
+		})
+	}
+}
+
+func TestAHeldConfirmationWhoseNoticeIsLostIsReleasedAtATick(t *testing.T) {
+	var lost atomic.Int32
+	losesNotices := &actor.Observer{Send: func(s actor.Sending) (any, error) {
+		if _, isNotice := s.Message.(*heldConfirmation); isNotice {
+			lost.Add(1)
+			// A refused message would upset testkit's count of messages, so send one without an effect.
+			return afterConfirm{}, nil
+		}
+		return s.Message, nil
+	}}
+	withForwarding(t, actor.Config{Observer: losesNotices}, func(t *testing.T, f *forwarding) {
+		backup := &fakeBackup{}
+		d := f.expect(1, backup)
+		d.Confirm()
+		f.probe.ExpectNoMessage(forwardingTick + time.Second) // a tick releases nothing before the copy is made
+		backup.finish(nil)
+		require.EqualValues(t, 1, lost.Load())
+		f.probe.ExpectNoMessage(forwardingTick - 2*time.Second) // the next tick is now a second away
+		f.expect(2)
+		require.True(t, d.attempt.IsConfirmed())
+	})
+}
+
+func TestADeliveryToSeveralEntitiesIsConfirmedWhenAllTheirCopiesAreMade(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		for madeBefore := range len(order) { // how many copies are made before the confirmation
+			t.Run(fmt.Sprintf("order %v, %d made before", order, madeBefore), func(t *testing.T) {
+				withForwarding(t, actor.Config{}, func(t *testing.T, f *forwarding) {
+					backups := []*fakeBackup{{}, {}, {}}
+					d := f.expect(1, backups...)
+					for _, i := range order[:madeBefore] {
+						backups[i].finish(nil)
+					}
+					d.Confirm()
+					for _, i := range order[madeBefore:] {
+						f.probe.ExpectNoMessage(time.Second)
+						require.False(t, d.attempt.IsConfirmed(), "copy %d is missing", i)
+						backups[i].finish(nil)
+					}
+					require.True(t, d.attempt.IsConfirmed())
+					f.expect(2)
+				})
+			})
+		}
+	}
+}
+
+func TestADeliveryToSeveralEntitiesIsRepeatedIfOneOfTheirCopiesFails(t *testing.T) {
+	for failing := range 3 {
+		t.Run(fmt.Sprint("copy ", failing), func(t *testing.T) {
+			withForwarding(t, actor.Config{}, func(t *testing.T, f *forwarding) {
+				backups := []*fakeBackup{{}, {}, {}}
+				d := f.expect(1, backups...)
+				d.Confirm()
+				backups[failing].finish(errors.New("no holder")) // the later successes must not hide this
+				for i, b := range backups {
+					if i != failing {
+						b.finish(nil)
+					}
+				}
+				require.ErrorContains(t, testkit.ExpectAs[actor.Terminated](f.probe).Cause, "no holder")
+				f.startConsumer()
+				f.expect(1)
+			})
+		})
+	}
 }

@@ -262,3 +262,30 @@ func TestTheConfirmationOfAForwardedDeliveryWaitsForTheCopyOfItsReceiver(t *test
 		require.Equal(t, 1, testkit.Must(actor.AskAs[int](context.Background(), s.Ref("n"), 0)))
 	})
 }
+
+func TestADeliveryIsRepeatedIfItsEntityStopsWithoutTheCopy(t *testing.T) {
+	var probe *testkit.Probe // receives the message of each delivery
+	reporting := func(node *cluster.Cluster) sharding.Config[any] {
+		cfg := collectors(node)
+		cfg.Options = append(cfg.Options, actor.Intercept(func(ctx *actor.Context, msg any, next func(any)) {
+			if d, ok := msg.(delivery.Delivery[int]); ok {
+				ctx.Tell(probe.PID(), d.Message)
+			}
+			next(msg)
+		}))
+		return cfg
+	}
+	withoutCopies(t, reporting, func(s *sharding.Sharding[any], sys *actor.System, heal func()) {
+		probe = testkit.NewProbe(t, sys)
+		p := testkit.Must(delivery.NewEntityProducer[int](sys, "", s, delivery.EntityConfig{}))
+		require.NoError(t, p.Send(context.Background(), "n", 0))
+		probe.Expect(0)
+		// The entity has confirmed the message and is stopping. Its consumer waits 3 s for the copy.
+		afterTheWait, cancel := context.WithTimeout(context.Background(), 3100*time.Millisecond)
+		defer cancel()
+		require.ErrorContains(t, p.Flush(afterTheWait), "not confirmed")
+		heal()
+		require.NoError(t, p.Close(context.Background()))
+		probe.Expect(0)
+	})
+}
