@@ -167,6 +167,9 @@ func TestNoCopyReturnsAfterAnUnnoticedHostWithoutBackups(t *testing.T) {
 	})
 }
 
+// The accounts change on a host that makes no copies, so the earlier copies must not be used when that
+// host crashes. The assertion is in bank.ask, which askAll calls for each account: it fails the test
+// if an account answers with an older state than before. An account that starts empty is allowed.
 func TestAHostWithoutBackupsEndsAllCopies(t *testing.T) {
 	inBank(t, 2, func(b *bank) {
 		nodes := b.open(hosts(3)...)
