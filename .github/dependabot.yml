@@ -17,6 +17,7 @@ updates:
       - /httpapi
       - /kafka
       - /management/internal/dashboardtest
+      - /management/internal/prometheustest
       - /persistence/*
       - /telemetry/*
     schedule:

@@ -153,3 +153,44 @@ shop_seconds_count 1
 		require.Contains(t, n.answer("GET", "/metrics", nil).Body.String(), "troupe_actors ")
 	})
 }
+
+// The module management/internal/prometheustest checks the same with the parser of Prometheus.
+func TestEachSeriesOfAHistogramIsWrittenWhole(t *testing.T) {
+	part := func(name string, samples ...management.Sample) management.Metric {
+		return management.Metric{Name: name, Histogram: true, Samples: samples}
+	}
+	sample := func(value float64, labels ...string) management.Sample {
+		return management.Sample{Value: value, Labels: labels}
+	}
+	cfg := management.Config{Metrics: func() []management.Metric {
+		return []management.Metric{
+			part("shop_seconds_count", sample(3, "route", "pay"), sample(1, "route", "list"), sample(1, "route", "list")),
+			{Name: "shop_open", Help: "Open.", Samples: []management.Sample{sample(1)}},
+			{Name: "shop_seconds_sum", Help: "Time.", Histogram: true, Samples: []management.Sample{sample(20, "route", "list"), sample(30, "route", "pay")}},
+			part("shop_seconds_bucket",
+				sample(2, "le", "+Inf", "route", "list"), sample(3, "route", "pay", "le", "+Inf"),
+				sample(2, "route", "pay", "le", "10"), sample(1, "route", "pay", "le", "2")),
+			// Each of the other histograms has an invalid part, so it is left out completely.
+			part("shop_bytes_sum", sample(1)), part("shop_bytes_bucket", sample(1, "le", "many")),
+			part("shop_items_bucket", sample(1)), part("shop_items_count", sample(1)),
+			part("shop_rows_bucket", sample(1, "le", "+Inf")), part("shop_rows_sum", sample(1, "le", "+Inf")),
+		}
+	}}
+	inClusterWith(t, cfg, func(t *testing.T, nodes []*node) {
+		_, own, _ := strings.Cut(nodes[0].answer("GET", "/metrics", nil).Body.String(), "# HELP shop_")
+		require.Equal(t, `seconds Time.
+# TYPE shop_seconds histogram
+shop_seconds_bucket{route="pay",le="2"} 1
+shop_seconds_bucket{route="pay",le="10"} 2
+shop_seconds_bucket{route="pay",le="+Inf"} 3
+shop_seconds_sum{route="pay"} 30
+shop_seconds_count{route="pay"} 3
+shop_seconds_bucket{route="list",le="+Inf"} 2
+shop_seconds_sum{route="list"} 20
+shop_seconds_count{route="list"} 2
+# HELP shop_open Open.
+# TYPE shop_open gauge
+shop_open 1
+`, own)
+	})
+}

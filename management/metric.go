@@ -2,6 +2,7 @@ package management
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,10 +24,13 @@ type Metric struct {
 	// Counter indicates that the metric only increases during the lifetime of the process. If it is
 	// false, the metric is a gauge.
 	Counter bool
-	// Histogram indicates that the metric is one of the three parts of a histogram. The parts are
-	// consecutive metrics whose names end in _bucket, _sum and _count, in that order. Each part is
-	// also a counter, and all three list their series in the same order. In a _bucket sample, "le"
-	// is the last label, and the last bucket of each series is +Inf.
+	// Histogram indicates that the metric is one of the three parts of a histogram, whose names end
+	// in _bucket, _sum and _count. Each part is also a counter. A _bucket sample has its upper bound
+	// in the label "le", and each series needs a bucket with the bound +Inf.
+	//
+	// [Config.Metrics] may return parts, samples and labels in any order. In the result of [Metrics],
+	// the parts are consecutive and in the order above, and all three list their series in the same
+	// order. There, "le" is the last label, and the buckets of each series ascend.
 	Histogram bool
 	// Samples holds the metric's values, one for each combination of labels. It may be empty.
 	Samples []Sample
@@ -57,7 +61,7 @@ func (m Metric) normalized() Metric {
 		switch at, seen := index[key]; {
 		case !seen:
 			index[key], samples = len(samples), append(samples, s)
-		case m.Counter:
+		case m.Counter || m.Histogram:
 			samples[at].Value += s.Value
 		default:
 			samples[at].Value = max(samples[at].Value, s.Value)
@@ -104,16 +108,53 @@ func (m Metric) validate() error {
 			}
 			names[label[0]] = true
 		}
+		if err := m.validateBound(s); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
+// validateBound returns an error if m is a part of a histogram, and the label "le" of its sample s
+// is wrong for that part.
+func (m Metric) validateBound(s Sample) error {
+	if !m.Histogram {
+		return nil
+	}
+	rest, text := cutBound(s.Labels)
+	bound, err := strconv.ParseFloat(text, 64)
+	switch isBucket := strings.HasSuffix(m.Name, bucketSuffix); {
+	case isBucket && (err != nil || math.IsNaN(bound)):
+		return fmt.Errorf("metric %.80q: each bucket needs the label le, with a number or +Inf", m.Name)
+	case !isBucket && len(rest) < len(s.Labels):
+		return fmt.Errorf("metric %.80q: only the buckets of a histogram may have the label le", m.Name)
+	}
+	return nil
+}
+
+// cutBound returns labels without the label "le", and the value of that label, which is empty if
+// there is none.
+func cutBound(labels []string) (rest []string, bound string) {
+	for i := 0; i+1 < len(labels); i += 2 {
+		if labels[i] == boundLabel {
+			return slices.Concat(labels[:i], labels[i+2:]), labels[i+1]
+		}
+	}
+	return labels, ""
+}
+
 const metricPrefix = "troupe_"
+
+// The suffixes of the names of a histogram's parts, and the label with the upper bound of a bucket.
+const (
+	bucketSuffix, sumSuffix, countSuffix = "_bucket", "_sum", "_count"
+	boundLabel                           = "le"
+)
 
 // family returns the name of m's metric family: m.Name, without the suffix _bucket, _sum or _count
 // if m is part of a histogram.
 func (m Metric) family() string {
-	for _, suffix := range []string{"_bucket", "_sum", "_count"} {
+	for _, suffix := range []string{bucketSuffix, sumSuffix, countSuffix} {
 		if name, ok := strings.CutSuffix(m.Name, suffix); ok && m.Histogram {
 			return name
 		}
@@ -156,14 +197,14 @@ func (h *histogram) add(typ string, times []actor.HandlingTime, sum time.Duratio
 		if x.Within > 0 {
 			most = strconv.FormatFloat(x.Within.Seconds(), 'g', -1, 64)
 		}
-		h.buckets = append(h.buckets, Sample{float64(within), []string{"type", typ, "le", most}})
+		h.buckets = append(h.buckets, Sample{float64(within), []string{"type", typ, boundLabel, most}})
 	}
 	h.sums, h.counts = append(h.sums, Sample{sum.Seconds(), label}), append(h.counts, Sample{float64(within), label})
 }
 
 func (m *metrics) histogram(name, help string, h histogram) {
 	*m = append(*m,
-		Metric{Name: name + "_bucket", Help: help, Counter: true, Histogram: true, Samples: h.buckets},
-		Metric{Name: name + "_sum", Help: help, Counter: true, Histogram: true, Samples: h.sums},
-		Metric{Name: name + "_count", Help: help, Counter: true, Histogram: true, Samples: h.counts})
+		Metric{Name: name + bucketSuffix, Help: help, Counter: true, Histogram: true, Samples: h.buckets},
+		Metric{Name: name + sumSuffix, Help: help, Counter: true, Histogram: true, Samples: h.sums},
+		Metric{Name: name + countSuffix, Help: help, Counter: true, Histogram: true, Samples: h.counts})
 }

@@ -20,7 +20,7 @@ jobs:
         include:
           - { name: build, sections: "build" }
           - { name: lint, sections: "gofmt,rules,records,vet,troupevet,staticcheck,workflows" }
-          - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
+          - { name: compatibility, sections: "api,msgpack,prometheus,install,upgrade,runbooks" }
           - { name: test, sections: "test,integration,limits" }
           - { name: quick, sections: "modules,tools,quickrace" }
           - { name: race, sections: "racebuild,race" }

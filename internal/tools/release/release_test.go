@@ -215,6 +215,14 @@ func TestAPinThatARebaseHasOrphanedIsReported(t *testing.T) {
 	s.mustRelease("dist", "-platforms", "")
 }
 
+func TestModulesThatUseOtherProductsMayStayOutsideTheWorkspace(t *testing.T) {
+	s := newSample(t)
+	for _, dir := range []string{"benchmarks/saga/dbos", "management/internal/prometheustest"} {
+		s.commit(map[string]string{dir + "/go.mod": "module ROOT/" + dir + "\n\ngo 1.27.0\n"})
+	}
+	s.mustRelease("pin")
+}
+
 func TestANewModuleIsNotOverlooked(t *testing.T) {
 	s := newSample(t)
 	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.27.0\n", "extra/extra.go": "package extra\n\nimport _ \"ROOT\"\n"})
