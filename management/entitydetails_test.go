@@ -222,17 +222,35 @@ func TestAStateShowsNoMoreThanTheEventsThatMayBeRead(t *testing.T) {
 			n.manage(management.Config{Token: token})
 			get[adminapi.Entity](n, "/api/v1/entities/trip/42")
 			e := n.entity("trip/42", "at=1")
-			require.Contains(t, e.Stored.Error, "has no Journal")
-			require.Contains(t, e.History.Error, "has no Journal")
+			require.Contains(t, e.Stored.Error, "ask a node that has a store")
+			require.Contains(t, e.History.Error, "ask a node that has a store")
 			require.True(t, e.Host.Runs)
 
 			n.manage(management.Config{Token: token, Journal: persistence.NewMemory()})
 			e = n.entity("trip/42", "")
 			require.Nil(t, e.Stored.State)
-			require.Contains(t, e.Stored.Error, "isn't the journal of its type")
+			require.Contains(t, e.Stored.Error, "has stored events, but in another journal")
 
 			n.manage(management.Config{Token: token, Journal: censor{journal}})
 			require.JSONEq(t, `{"Rider":"","Metres":300,"Fare":0}`, string(n.entity("trip/42", "").Stored.State))
+		}
+	})
+}
+
+func TestAnEntityIsMissingOnlyIfItsOwnJournalHasNothing(t *testing.T) {
+	inDispatch(t, func(t *testing.T, nodes []*node, _ *outboxtest.Dispatch, journal *persistence.Memory) {
+		for name, shown := range map[string]persistence.EventReader{"the same": journal, "a wrapper": censor{journal}, "another": persistence.NewMemory()} {
+			for _, n := range nodes {
+				n.manage(management.Config{Token: token, Journal: shown})
+				missing := n.entity("trip/43", "")
+				require.Equal(t, &adminapi.EntityState{}, missing.Stored, name)
+				require.Equal(t, &adminapi.EntityHistory{Events: []adminapi.StoredEvent{}}, missing.History, name)
+				require.False(t, missing.Host.Runs, name)
+
+				stored := n.entity("trip/42", "").Stored
+				require.Equal(t, name == "another", stored.Error != "", name)
+				require.Equal(t, name == "another", stored.State == nil, name)
+			}
 		}
 	})
 }

@@ -30,7 +30,7 @@ const (
 // fails if no journal is configured.
 func (h detailsHandler) highest(ctx context.Context, q entityQuery) (uint64, error) {
 	if h.journal == nil {
-		return 0, fmt.Errorf("%s shows neither states nor events: its management.Config has no Journal", h.cl.Self().Addr)
+		return 0, fmt.Errorf("%s shows neither states nor events, %s", h.cl.Self().Addr, becauseNoJournal)
 	}
 	if persistence.CheckID(q.name()) != nil { // an entity with an invalid persistence id has stored nothing
 		return 0, nil
@@ -58,8 +58,9 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 	if stored, ok := reader.(*reading.Type); ok {
 		reader = stored.Through(h.journal) // a state must not reveal events that the client can't read
 		if highest == 0 && reader != states.Reader(stored) {
-			return body, errors.New("management.Config.Journal has no events of the entity, and isn't the journal of its type; " +
-				"set it to that journal to see the states of the type")
+			if err := h.checkNotStoredElsewhere(ctx, stored, q); err != nil {
+				return body, err
+			}
 		}
 	}
 	if q.at > 0 {
@@ -84,6 +85,23 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 		body.State, body.Notes = render(shown, maxState)
 	}
 	return body, nil
+}
+
+// checkNotStoredElsewhere returns an error if the entity in q has events in the journal of its type,
+// but none in Config.Journal. Such an entity would otherwise look as if it didn't exist. Comparing the
+// two journals can't decide this, because one of them may be a wrapper around the other. The error
+// reveals nothing about the events.
+func (h detailsHandler) checkNotStoredElsewhere(ctx context.Context, typ *reading.Type, q entityQuery) error {
+	own, err := typ.HighestSeq(ctx, q.id)
+	if err != nil || own == 0 {
+		return err
+	}
+	// The entity may have stored its first event since the caller read Config.Journal.
+	if shown, err := h.highest(ctx, q); err != nil || shown > 0 {
+		return err
+	}
+	return errors.New("the entity has stored events, but in another journal than the one that this node shows; " +
+		"only the program can change that, by giving the journal of the type to its management server")
 }
 
 // history returns a page of the entity's events. It omits events that the entity has deleted but

@@ -33,7 +33,8 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 	}
 	store, ok := journal.(repair.Store)
 	if !ok {
-		writeError(w, r, http.StatusNotImplemented, "the journal can't be verified: it isn't a repair.Store")
+		writeError(w, r, http.StatusNotImplemented, "this node's journal can't be verified; "+
+			"for that, the program has to give the management server a journal that implements repair.Store")
 		return
 	}
 	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, maxPage)
@@ -63,10 +64,15 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 // always hold at least one event.
 const maxEventsBytes = 1 << 20
 
+// becauseNoJournal ends each error of a node without Config.Journal. No key of a configuration file
+// sets that field, but package troupe sets it on every node that has a store and a token.
+const becauseNoJournal = "because it has no journal to read: ask a node that has a store. " +
+	"If this node has one, the program has to give it to the management server"
+
 // journal returns Config.Journal. If none is configured, it writes a 404 response and returns nil.
 func (h journalHandler) journal(w http.ResponseWriter, r *http.Request) persistence.EventReader {
 	if h.reader == nil {
-		writeError(w, r, http.StatusNotFound, "this node shows no events: its management.Config has no Journal")
+		writeError(w, r, http.StatusNotFound, "this node shows no events, "+becauseNoJournal)
 	}
 	return h.reader
 }
@@ -78,7 +84,8 @@ func (h journalHandler) listIDs(w http.ResponseWriter, r *http.Request) {
 	}
 	reader, ok := journal.(persistence.IDReader)
 	if !ok {
-		writeError(w, r, http.StatusNotImplemented, "the journal can't list its persistence ids: it isn't a persistence.IDReader")
+		writeError(w, r, http.StatusNotImplemented, "this node's journal can't list its persistence ids; "+
+			"for that, the program has to give the management server a journal that implements persistence.IDReader")
 		return
 	}
 	q := r.URL.Query()

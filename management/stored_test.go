@@ -169,8 +169,8 @@ func TestStoredEventsAreServedInPagesAndUnreadableOnesAreReported(t *testing.T) 
 		var err error
 		n.handler, err = management.Handler(n.cl, management.Config{Token: token, Journal: unlisted{journal}})
 		require.NoError(t, err)
-		n.refuses(501, "isn't a persistence.IDReader", "/api/v1/persistence")
-		n.refuses(501, "isn't a repair.Store", "/api/v1/persistence-problems")
+		n.refuses(501, "implements persistence.IDReader", "/api/v1/persistence")
+		n.refuses(501, "implements repair.Store", "/api/v1/persistence-problems")
 		damaged := get[storedEvents](n, "/api/v1/persistence/cart%2Fada")
 		require.Equal(t, []uint64{1, 2}, damaged.numbers())
 		require.Equal(t, "event 3 is damaged", damaged.Error)
@@ -181,7 +181,7 @@ func TestStoredEventsAreServedInPagesAndUnreadableOnesAreReported(t *testing.T) 
 func TestWithoutJournalNoEventsAreShown(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for _, path := range []string{"/api/v1/persistence", "/api/v1/persistence/x", "/api/v1/persistence-problems"} {
-			nodes[0].refuses(404, "has no Journal", path)
+			nodes[0].refuses(404, "ask a node that has a store", path)
 		}
 	})
 }

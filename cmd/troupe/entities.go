@@ -54,12 +54,27 @@ func entityShow(c *call, args []string) error {
 			t.add("state", "unknown: the node runs release 0.5 or older; ask an updated node")
 			return
 		}
+		if isUnknown(e) {
+			t.add("state", "there is no such entity: it isn't running, and has stored nothing. Check the id, which is case-sensitive")
+			for _, note := range e.Stuck.Notes {
+				t.add("note", "stuck messages may be missing: "+note)
+			}
+			return
+		}
 		t.addHost(*e.Host)
 		t.addStored(*e.Stored, e.Host.Actor != nil && e.Host.Actor.State != nil)
 		t.addReminders(*e.Reminders)
 		t.addStuck(*e.Stuck)
 		t.addHistory(*e.History, e.Source != nil && e.Source.ShowsEvents)
 	})
+}
+
+// isUnknown reports whether the entity doesn't appear to exist: all reads have succeeded, but have
+// found no running actor, stored data, reminders or stuck messages. The dashboard's page Entity
+// decides this in the same way.
+func isUnknown(e adminapi.EntityDetails) bool {
+	failed := cmp.Or(e.Host.Error, e.Stored.Error, e.History.Error, e.Reminders.Error) != ""
+	return !failed && !e.Host.Runs && e.History.Highest == 0 && e.Stored.Seq == 0 && e.Reminders.Total == 0 && len(e.Stuck.Messages) == 0
 }
 
 func (t *table) addHost(h adminapi.EntityHost) {

@@ -73,7 +73,7 @@ func TestCommandsTakeTheNamesThatErrorsPrint(t *testing.T) {
 			"entity show trip 42 -at -1": "from 1 on",
 			"entity show trip 42 -at 99": "isn't stored yet",
 			"entity show tea 42":         "[tea] not found on any member",
-			"entity show trip 43":        "nothing is stored",
+			"entity show trip 43":        "there is no such entity",
 			"entity show cart ada":       "only the program can compute this state",
 			"entity show trip 42 -json":  `"Fare": 13`,
 		} {

@@ -172,6 +172,16 @@ func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (_ stat
 	return state, nil
 }
 
+// HighestSeq returns the sequence number of the last event that an entity has stored in the journal of
+// its type, or 0 if it has never stored one.
+func (t *Type) HighestSeq(ctx context.Context, entityID string) (uint64, error) {
+	cursor, err := t.newCursor(entityID, nil)
+	if err != nil {
+		return 0, err
+	}
+	return cursor.HighestSeq(ctx)
+}
+
 // History yields the events that an entity has stored since its last deletion. If an error occurs,
 // it is yielded last.
 func (t *Type) History(ctx context.Context, entityID string) iter.Seq2[states.Event, error] {
