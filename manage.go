@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"strings"
+	"regexp"
 
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/management"
 )
+
+// aboutListen matches the errors of the management server that concern its address.
+var aboutListen = regexp.MustCompile(`Listen|management\.listen`)
 
 // manage starts the node's management API. If Management.Listen is None, it opens no port, but the
 // node still answers management requests from other nodes. tokenSource is the result of
@@ -30,7 +33,7 @@ func manage(n *Node, st *storage, tokenSource string) error {
 		if _, err = management.Handler(n.cluster, c); err != nil {
 			err = fmt.Errorf("start management: %w", err)
 		}
-	} else if _, err = management.Start(n.cluster, c); err != nil && strings.Contains(err.Error(), "Listen") {
+	} else if _, err = management.Start(n.cluster, c); err != nil && aboutListen.MatchString(err.Error()) {
 		err = fmt.Errorf("%w (flag -management)", err)
 	}
 	return setting.NameToken(err, tokenSource)

@@ -81,7 +81,7 @@ func (c *Cluster) notUp() error {
 	case status.IsUp():
 		return fmt.Errorf("node %v is %v", c.self, status)
 	default:
-		return fmt.Errorf("node %v is %v: it waits for the members to agree, or for Membership.Minimum", c.self, status)
+		return fmt.Errorf("node %v is %v: it waits for the members to agree, or for cluster.membership.minimum", c.self, status)
 	}
 }
 

@@ -128,7 +128,7 @@ func TestTheOnlySeedIsThisNodeHoweverItIsWritten(t *testing.T) {
 		}
 		require.ErrorIs(t, cl.Err(), cluster.ErrIncompatible)
 		require.ErrorContains(t, cl.Err(), "the first seed, localhost:"+port+", is this very node, which is known as 127.0.0.1:"+port)
-		require.ErrorContains(t, cl.Err(), "set Advertise to localhost:"+port)
+		require.ErrorContains(t, cl.Err(), "set the advertised address (cluster.advertise) to localhost:"+port)
 	})
 }
 
@@ -140,7 +140,7 @@ func TestReadyReportsThatANodeWaitsForJoinOrForTheMinimumOfMembers(t *testing.T)
 			c.Seeds, c.Membership.Minimum = []string{"a:1"}, membership.Minimum{Members: 2}
 		})
 		<-time.After(5 * time.Second)
-		require.ErrorContains(t, few.Ready(), "is joining: it waits for the members to agree, or for Membership.Minimum")
+		require.ErrorContains(t, few.Ready(), "is joining: it waits for the members to agree, or for cluster.membership.minimum")
 	})
 }
 

@@ -63,7 +63,7 @@ func TestNodesBootstrapThroughManagementServersThatRequireAToken(t *testing.T) {
 			all = append(all, cl)
 
 			_, err = management.Start(cl, management.Config{TLS: &tls.Config{}})
-			require.ErrorContains(t, err, "Bootstrap asks other nodes over http, but their management servers would use a different protocol: set TLS in both")
+			require.ErrorContains(t, err, "bootstrap asks other nodes over http, but their management servers would use a different protocol: set both cluster.bootstrap.tls and management.tls")
 		}
 		for _, cl := range all {
 			require.NoError(t, cl.System().Wait(ctx, cl.Up()))

@@ -67,7 +67,7 @@ func keys(w http.ResponseWriter, r *http.Request, d *ddata.Data) {
 
 func (h dataHandler) value(w http.ResponseWriter, r *http.Request, d *ddata.Data, key string) {
 	if !h.showValues {
-		writeError(w, r, http.StatusNotFound, "this node shows no values: its management.Config has no Values")
+		writeError(w, r, http.StatusNotFound, "this node shows no values"+howToAllowValues)
 		return
 	}
 	found, _ := d.Page(key, "", 1)

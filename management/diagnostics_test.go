@@ -46,7 +46,7 @@ func TestDiagnosticsCoverAllMembersAndContainNoSecrets(t *testing.T) {
 				require.Contains(t, files[folder+"build.txt"], "go\t")
 				require.Contains(t, files[folder+"metrics.txt"], "troupe_cluster_ready 1\n")
 			}
-			require.Contains(t, files["c_1/error.txt"], "c:1 has no management with a Token")
+			require.Contains(t, files["c_1/error.txt"], "c:1 has no management with a token (management.token)")
 			require.Len(t, files, 2*21+1)
 			for name, text := range files {
 				require.NotContains(t, text, secret, name)

@@ -27,7 +27,7 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	writes := isWrite(r)
 	switch {
 	case !g.allowsHost(r.Host):
-		writeError(w, r, http.StatusMisdirectedRequest, "this node isn't known as "+r.Host+"; name it in Hosts")
+		writeError(w, r, http.StatusMisdirectedRequest, "this node isn't known as "+r.Host+howToAllowHost)
 	case g.cfg.Token == "":
 		writeError(w, r, http.StatusForbidden, "this needs a token, and the node was started without one: set "+cmp.Or(g.tokenSource, tokenKey))
 	case !g.authorized(r):
@@ -91,4 +91,9 @@ func (g guard) audit(r *http.Request) {
 	}
 }
 
-const howToAllowWrites = ": start the node with the setting management.writes, for example TROUPE_MANAGEMENT_WRITES=true"
+// The endings of the errors for requests that a setting would allow.
+const (
+	howToAllowWrites = ": start the node with the setting management.writes, for example TROUPE_MANAGEMENT_WRITES=true"
+	howToAllowValues = ": start the node with the setting management.values, for example TROUPE_MANAGEMENT_VALUES=true"
+	howToAllowHost   = ": use its IP address, or add the name, without the port, to the setting management.hosts (TROUPE_MANAGEMENT_HOSTS)"
+)

@@ -144,7 +144,7 @@ func (m *metrics) ofActors(sys *actor.System) {
 	if turns, err := slowTurnLogOf(sys); err == nil {
 		slow = append(slow, sampleValue(turns.total.Load()))
 	}
-	m.counter("slow_turns_total", "Messages whose handling exceeded Config.SlowTurn.", slow...)
+	m.counter("slow_turns_total", "Messages whose handling exceeded system.slowTurn.", slow...)
 }
 
 // ofTypes adds the metrics for each actor type: the numbers of actors and queued messages, the time

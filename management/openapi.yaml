@@ -5,7 +5,7 @@ info:
   description: >-
     Paths outside of /api are those of Akka Management. Bodies get new fields, but lose none.
     Health and metrics need no credentials, everything else needs the token. Requests that change
-    something are refused unless the node was started with Writes. Their fields may be sent in the query,
+    something are refused unless the node was started with management.writes. Their fields may be sent in the query,
     as a form, as multipart/form-data or as a JSON object.
 servers:
   - url: http://127.0.0.1:8558
@@ -277,7 +277,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/ddata/{name}/{key}:
     get:
-      summary: The value that this node has for a key. It needs Values in the node's configuration
+      summary: The value that this node has for a key. It needs the setting management.values
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}, example: stock}
         - {name: key, in: path, required: true, schema: {type: string}, example: pens}

@@ -172,7 +172,7 @@ func (p *peers) timeout(q peerRequest) time.Duration {
 // tokenName returns the term for the token in errors about other nodes.
 func (p *peers) tokenName() string {
 	if p.tokenSource == "" {
-		return "Token"
+		return "token (" + tokenKey + ")"
 	}
 	return "token from " + p.tokenSource
 }

@@ -79,7 +79,7 @@ func TestANodeWithoutTokenAnswersNobody(t *testing.T) {
 			all := get[nodesBody](nodes[0], "/api/v1/nodes").Nodes
 			require.Len(t, all, 3)
 			require.Nil(t, all[2].Figures)
-			require.Contains(t, all[2].Error, "c:1 has no management with a Token: start one there, too")
+			require.Contains(t, all[2].Error, "c:1 has no management with a token (management.token): start one there, too")
 			require.LessOrEqual(t, time.Since(began), 3*time.Second)
 			nodes[0].refuses(502, "c:1 has no management", "/api/v1/actors?node=c:1")
 		})

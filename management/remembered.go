@@ -46,7 +46,7 @@ func (h rememberedHandler) compare(w http.ResponseWriter, r *http.Request, rebui
 		return
 	}
 	if region.Config().Remember == nil {
-		writeError(w, r, http.StatusNotFound, region.Name()+" remembers no entities: its sharding.Config has no Remember")
+		writeError(w, r, http.StatusNotFound, region.Name()+" remembers no entities: only the program can turn that on, with Remember in the type's sharding configuration")
 		return
 	}
 	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), verifyTimeout)

@@ -84,7 +84,7 @@ func TestADamagedStoreOfRememberedEntitiesIsReportedAndRebuilt(t *testing.T) {
 		require.Equal(t, whole, get[rememberedBody](b, path))
 
 		a.refuses(404, "[tea] not found", "/api/v1/remembered/tea")
-		a.refuses(404, "its sharding.Config has no Remember", "/api/v1/remembered/cart")
+		a.refuses(404, "only the program can turn that on", "/api/v1/remembered/cart")
 		a.withThird(management.Config{Token: token}, func() {
 			a.refusesPut(403, "c:1 was started without writes", path+"?operation=Rebuild&node=c:1")
 		})

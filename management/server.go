@@ -45,12 +45,12 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	if b := bootstrap.Of(cl); b != nil && b.Addr() == "" && (b.Scheme() == "https") != (cfg.TLS != nil) {
-		return nil, fmt.Errorf("the cluster's Bootstrap asks other nodes over %s, but their management servers would use a different protocol: "+
-			"set TLS in both configurations, or in none", b.Scheme())
+		return nil, fmt.Errorf("the cluster's bootstrap asks other nodes over %s, but their management servers would use a different protocol: "+
+			"set both cluster.bootstrap.tls and management.tls, or neither", b.Scheme())
 	}
 	l, err := net.Listen("tcp", cfg.listen())
 	if err != nil {
-		return nil, fmt.Errorf("%w; choose another address with Listen", err)
+		return nil, fmt.Errorf("%w; choose another address with management.listen", err)
 	}
 	port := newPort(cl.System(), cfg)
 	s := &Server{listener: l, advertised: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{
@@ -88,8 +88,8 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	}
 	cl.System().Log().Info().Str("address", s.Addr()).Str("known as", s.advertised).Bool("writes", cfg.Writes).Msg("management is served")
 	if ip := l.Addr().(*net.TCPAddr).IP; cfg.Token != "" && cfg.TLS == nil && !ip.IsLoopback() {
-		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set TLS, " +
-			"or Listen on the loopback interface")
+		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set management.tls, " +
+			"or choose a loopback address for management.listen")
 	}
 	return s, nil
 }

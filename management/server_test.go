@@ -119,7 +119,7 @@ func TestHealthAndMetricsAreOpen(t *testing.T) {
 			"/ready": {500, []string{"not healthy: ink; slow\n"}},
 			"/metrics": {200, []string{"# TYPE troupe_cluster_members gauge\ntroupe_cluster_members{status=\"Up\"} 2\n",
 				"troupe_cluster_claimed_twice_total 0\n", "troupe_fenced_total 1\n"}},
-			"/cluster/members": {421, []string{"name it in Hosts"}},
+			"/cluster/members": {421, []string{"to the setting management.hosts (TROUPE_MANAGEMENT_HOSTS)"}},
 		} {
 			answer := n.answer("GET", path, func(r *http.Request) { r.Header.Del("Authorization"); r.Host = "anything.example" })
 			require.Equal(t, want.status, answer.Code, path)

@@ -23,17 +23,17 @@ type socket struct {
 // process, but fails if another process is still listening there.
 func listenAt(path string) (*socket, error) {
 	if runtime.GOOS == "windows" {
-		return nil, errors.New("Socket needs permissions of files that Windows doesn't have")
+		return nil, errors.New("management.socket needs permissions of files that Windows doesn't have")
 	}
 	switch info, err := os.Lstat(path); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return nil, err
 	case info.Mode().Type() != fs.ModeSocket:
-		return nil, fmt.Errorf("%s is no socket; choose another path with Socket", path)
+		return nil, fmt.Errorf("%s is no socket; choose another path with management.socket", path)
 	default:
 		if c, err := net.Dial("unix", path); err == nil {
-			return nil, errors.Join(fmt.Errorf("another process serves %s; choose another path with Socket", path), c.Close())
+			return nil, errors.Join(fmt.Errorf("another process serves %s; choose another path with management.socket", path), c.Close())
 		}
 	}
 	// Create the socket in a private folder, so that no other user can connect before its
@@ -51,7 +51,7 @@ func listenAt(path string) (*socket, error) {
 func openSocket(first, path string) (s *socket, err error) {
 	l, err := net.Listen("unix", first)
 	if err != nil {
-		return nil, fmt.Errorf("%w; if the path is longer than 80 bytes, choose a shorter one with Socket", err)
+		return nil, fmt.Errorf("%w; if the path is longer than 80 bytes, choose a shorter one with management.socket", err)
 	}
 	l.(*net.UnixListener).SetUnlinkOnClose(false)
 	if err = os.Chmod(first, 0o600); err == nil {

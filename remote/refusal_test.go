@@ -17,7 +17,7 @@ func TestCausesAreWordedForThisNode(t *testing.T) {
 		cause Cause
 		text  string
 	}{
-		"as somebody else":   {"alias:1", w, CauseAddress, "is known as 10.0.0.2:2551: write that address instead, or set Advertise to alias:1 there"},
+		"as somebody else":   {"alias:1", w, CauseAddress, "is known as 10.0.0.2:2551: write that address instead, or set the advertised address (cluster.advertise) to alias:1 there"},
 		"of another cluster": {testPeer.Addr, proto.Welcome{From: testPeer}, CauseCluster, `this node to "` + testSelf.Cluster + `"`},
 		"of this very node":  {"alias:1", proto.Welcome{From: testSelf}, CauseSelf, "is this very node, which is known as " + testSelf.Addr},
 	} {

@@ -26,8 +26,8 @@ func TestAFailedDialReportsItsCause(t *testing.T) {
 		{"a name that nobody has", "no-such-host.invalid:1", remote.CauseUnknown, `can't be looked up: the name "no-such-host.invalid" is not known here`},
 		{"another cluster", other.rem.Addr(), remote.CauseCluster, `belongs to cluster "a", this node to "b": give both nodes the same name, or other addresses`},
 		{"a secret", guarded.rem.Addr(), remote.CauseSecret, "demands a shared secret: set Config.Secrets"},
-		{"another address", known.rem.Bound(), remote.CauseAddress, "is known as n1.example:2551: write that address instead, or set Advertise to " + known.rem.Bound() + " there"},
-		{"this very node", here.rem.Bound(), remote.CauseSelf, "is this very node, which is known as " + here.rem.Addr() + ": write that address instead, on all nodes, or set Advertise to " + here.rem.Bound()},
+		{"another address", known.rem.Bound(), remote.CauseAddress, "is known as n1.example:2551: write that address instead, or set the advertised address (cluster.advertise) to " + known.rem.Bound() + " there"},
+		{"this very node", here.rem.Bound(), remote.CauseSelf, "is this very node, which is known as " + here.rem.Addr() + ": write that address instead, on all nodes, or set the advertised address (cluster.advertise) to " + here.rem.Bound()},
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			here.rem.Probe(c.addr)

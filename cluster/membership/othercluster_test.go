@@ -334,7 +334,7 @@ func TestASeedThatIsThisNodeUnderAnotherNameIsDetected(t *testing.T) {
 		require.NotNil(t, x.ended)
 		require.Equal(t, Incompatible, x.ended.Reason)
 		require.Contains(t, x.ended.Detail, "the first seed, alias:2551, is this very node, which is known as x:2551")
-		require.Contains(t, x.ended.Detail, "set Advertise to alias:2551")
+		require.Contains(t, x.ended.Detail, "set the advertised address (cluster.advertise) to alias:2551")
 	})
 	t.Run("as another one: it doesn't count", func(t *testing.T) {
 		w := newWorld(t, 1)

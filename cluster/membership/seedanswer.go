@@ -147,7 +147,7 @@ func (c *Core) seedIsSelf(addr string) {
 	if addr == c.cfg.Seeds[0] {
 		// Wait for SeedTimeout first, because another seed may turn out to be in a cluster.
 		if !c.now.Before(c.seeding.begun.Add(c.cfg.SeedTimeout)) {
-			c.end(Incompatible, fmt.Sprintf("the first seed, %s, is this very node, which is known as %s: nobody can form the cluster; set Advertise to %s, or let all nodes list %s",
+			c.end(Incompatible, fmt.Sprintf("the first seed, %s, is this very node, which is known as %s: nobody can form the cluster; set the advertised address (cluster.advertise) to %s, or let all nodes list %s",
 				addr, c.me.Addr, addr, c.me.Addr))
 		}
 		return

@@ -97,7 +97,7 @@ func diagnostics(c *call, args []string) error {
 	}
 	archive, err := zip.NewReader(bytes.NewReader(body), int64(len(body)))
 	if err != nil {
-		return fmt.Errorf("%s sends no complete archive; in a large cluster, let each node write its own with ReportOn: %w", c.base, err)
+		return fmt.Errorf("%s sends no complete archive; in a large cluster, let each node write its own, with the settings management.reportsIn and management.reportOn: %w", c.base, err)
 	}
 	if len(archive.File) == 0 {
 		return fmt.Errorf("%s sends an empty archive: it runs an older version, and is no member. troupe health says why", c.base)

@@ -347,7 +347,7 @@ func TestTheDoctorSeesAllNodes(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		delete(s.managements, "10.0.0.2:8558") // nodes ask each other through remoting
 		got := enter(s.managements, "troupe doctor")
-		require.Contains(t, got, "downing-off critical, all nodes\n  Downing is Off, so")
+		require.Contains(t, got, "downing-off critical, all nodes\n  cluster.downing is off, so")
 		require.Contains(t, got, "one-seed, all nodes\n  10.0.0.1:2551 is the only seed: while it is down, nobody can join\n  → list at least two seeds")
 		require.True(t, strings.HasSuffix(got, "troupe: the doctor has findings\nexit status 3\n"))
 		require.Contains(t, enter(s.managements, "troupe doctor -json"), `"rule": "one-seed",`)

@@ -45,7 +45,7 @@ func TestShardVerifyExplainsWhyANodeCannotVerify(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		s.subscribe()
 		ask := func(line string) string { return enter(s.managements, "troupe shard verify "+line) }
-		require.Contains(t, ask("cart"), "cart remembers no entities: its sharding.Config has no Remember\nexit status 1\n")
+		require.Contains(t, ask("cart"), "cart remembers no entities: only the program can turn that on, with Remember in the type's sharding configuration\nexit status 1\n")
 		require.Contains(t, ask("subscription -member 10.0.0.9:2551"), "10.0.0.9:2551 hosts no shards of subscription\nexit status 1\n")
 		require.Contains(t, ask("subscription -json"), `"surplus": {`)
 		one := ask("subscription -member 10.0.0.2:2551 -o name")

@@ -104,7 +104,7 @@ func sagaShow(c *call, args []string) error {
 			{"status", s.Status}, {"step", s.Step}, {"steps", strings.Join(s.Steps, ", ")}, {"path", strings.Join(s.Path, ", ")},
 			{"limit", s.Limit}, {"error", s.Error}, {"cause", s.Cause},
 			{"wakes", optionalTime(s.Wake)}, {"deadline", optionalTime(s.Deadline)},
-			{"state", cmp.Or(string(s.State), "not shown: the node's management.Config has no Journal")},
+			{"state", cmp.Or(string(s.State), "not shown, because the node's management server has no journal to read: ask a node that has a store")},
 		} {
 			if field[1] != "" {
 				t.add(field[0], field[1])

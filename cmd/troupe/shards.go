@@ -89,7 +89,7 @@ func describeCopy(h adminapi.ShardHost, i int) string {
 	case h.Entities == nil:
 		return "unknown: the node didn't answer"
 	case i >= len(h.Backups):
-		return "none: the type has no Backups"
+		return "none: the type has no backups (sharding.backups)"
 	case h.Backups[i].Holder == "":
 		return "none: " + h.Backups[i].Status
 	}

@@ -35,7 +35,7 @@ func TestShardBackupsShowsTheHolderOrWhyThereIsNone(t *testing.T) {
 		time.Sleep(10 * time.Second) // virtual time, in which the hosts find each other
 		require.Equal(t, "NODE           SHARDS  COPY\n10.0.0.1:2551  0       on 10.0.0.2:2551\n", enter(s.managements, "troupe shard backups room"))
 
-		require.Contains(t, enter(s.managements, "troupe shard backups cart"), "none: the type has no Backups\n")
+		require.Contains(t, enter(s.managements, "troupe shard backups cart"), "none: the type has no backups (sharding.backups)\n")
 		s.cutOff("10.0.0.3:2551")
 		require.Contains(t, enter(s.managements, "troupe shard backups cart"), "unknown: the node didn't answer\n")
 	})

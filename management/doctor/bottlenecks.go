@@ -30,10 +30,10 @@ func subjectOf(r loadshed.Report) string {
 
 // declareClass is appended to the advice of the overload findings. It explains how to avoid
 // shedding requests that don't use the overloaded resource.
-const declareClass = "; if only some requests need the bottleneck, declare their class, or a fixed limit, in actor.RequestTraits"
+const declareClass = "; if only some requests need the bottleneck, the program can declare their class, or a fixed limit, in actor.RequestTraits"
 
 // shareAppends is part of the advice for actors that can't keep up.
-const shareAppends = "if one persistent entity waits for its writes, set Persistence.CommandsPerAppend"
+const shareAppends = "if one persistent entity waits for its writes, the program can set Persistence.CommandsPerAppend"
 
 var waitingPlaces = map[loadshed.Place]string{
 	loadshed.InHandler:  "they wait in handlers",
@@ -42,5 +42,5 @@ var waitingPlaces = map[loadshed.Place]string{
 	loadshed.InWork:     "they wait for work in actor.Go",
 	loadshed.InActor:    "they wait in actors that answer later",
 	loadshed.InMailbox:  "they wait in mailboxes",
-	loadshed.AtLimit:    "their RequestTraits.OpenMax is reached",
+	loadshed.AtLimit:    "they have reached the limit that the program has set in RequestTraits.OpenMax",
 }

@@ -30,5 +30,5 @@ func Example() {
 			fmt.Println(f.Problem)
 		}
 	}
-	// Output: Downing is Off, so an unreachable member stays: nobody can join or leave, and what ran on it starts nowhere else
+	// Output: cluster.downing is off, so an unreachable member stays: nobody can join or leave, and what ran on it starts nowhere else
 }

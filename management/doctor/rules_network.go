@@ -14,7 +14,7 @@ var networkRules = []rule{
 		}
 		return "traffic with other nodes that have chosen plaintext isn't encrypted"
 	}},
-	{"loopback", true, "set Advertise to an address that the other machines reach", func(f *facts) string {
+	{"loopback", true, "set cluster.advertise to an address that the other machines reach", func(f *facts) string {
 		if !isLoopback(f.self.Addr) {
 			return ""
 		}
@@ -25,13 +25,13 @@ var networkRules = []rule{
 		}
 		return ""
 	}},
-	{"large-messages", false, "lower Remote.LargeMax, or raise GOMEMLIMIT", func(f *facts) string {
+	{"large-messages", false, "lower cluster.remote.largeMax, or raise GOMEMLIMIT", func(f *facts) string {
 		if limit, large := f.remote.MemoryMax, int64(f.config.Remote.LargeMax); limit > 0 && 4*large > limit/2 {
-			return fmt.Sprintf("four messages of LargeMax, %s each, may arrive at a time, and the process has %s", size(large), size(limit))
+			return fmt.Sprintf("four messages of largeMax, %s each, may arrive at a time, and the process has %s", size(large), size(limit))
 		}
 		return ""
 	}},
-	{"buffers", false, "lower Remote.BufferMax, or raise GOMEMLIMIT", func(f *facts) string {
+	{"buffers", false, "lower cluster.remote.bufferMax, or raise GOMEMLIMIT", func(f *facts) string {
 		each := int64(f.config.Remote.BufferMax + f.config.Remote.ControlBufferMax)
 		others := int64(max(len(f.members)-1, 0))
 		if limit := f.remote.MemoryMax; limit > 0 && each*others > limit/2 {
@@ -42,7 +42,7 @@ var networkRules = []rule{
 	{"proof-indirect", false, "let the nodes run on Linux and reach each other directly, or accept the slower failover with -proof-of-death=false", func(f *facts) string {
 		return listed("a proxy, address translation or the operating system prevents proof of death for these members", f.peersWithLifeline(lifeline.Indirect))
 	}},
-	{"proof-declined", false, "turn ProofOfDeath on for all nodes or for none, and finish an update from release 0.10", func(f *facts) string {
+	{"proof-declined", false, "turn cluster.proofOfDeath on for all nodes or for none, and finish an update from release 0.10", func(f *facts) string {
 		return listed("these members decline lifelines, so there can be no proof of their death", f.peersWithLifeline(lifeline.Declined))
 	}},
 }

@@ -29,7 +29,7 @@ var nodeRules = []rule{
 		return ""
 	}},
 	{"lease-store-down", true, "check the store and the network path to it; singletons and shards stop when their leases expire, " +
-		"and LeaseMajority survives no partition", func(f *facts) string {
+		"and the downing strategy leaseMajority survives no partition", func(f *facts) string {
 		return listed("the store of these leases fails", f.work.leaseStores)
 	}},
 	{"data-store-down", true, "check the store and the network path to it; the node retries, and a restart loses the changes that no other node has",
@@ -96,7 +96,7 @@ var nodeRules = []rule{
 		}
 		return "memory is short: new work from other nodes is refused"
 	}},
-	{"undecodable", false, "register the type that the log names on this node, too", func(f *facts) string {
+	{"undecodable", false, "the program has to register the type that the log names on this node, too", func(f *facts) string {
 		if f.work.undecodable == 0 {
 			return ""
 		}

@@ -25,7 +25,7 @@ var outboxRules = []rule{
 		})},
 	{"outbox-stuck", false, "fix the receiver, and its messages arrive by themselves; troupe outbox show TYPE/ID lists them, " +
 		"and troupe outbox reject gives up a message that can never succeed. If the receivers work but can't keep up, " +
-		"lower OutboxConfig.BusyMax, so that their backlogs count as lag and slow the senders down",
+		"the program has to lower OutboxConfig.BusyMax, so that their backlogs count as lag and slow the senders down",
 		outboxes("receivers of durable messages are stuck", stuckReceivers)},
 	{"outbox-behind", false, "if the courier is paused, run troupe projection resume outbox-TYPE; otherwise make the receivers or " +
 		"their store faster, or slow the senders down", outboxes("durable messages are late", lagOfOutbox)},

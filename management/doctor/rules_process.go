@@ -58,7 +58,7 @@ var processRules = []rule{
 		}
 		return fmt.Sprintf("topics and services of this node, such as %.100q, don't reach other nodes", f.work.unreplicated)
 	}},
-	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or MailboxBytes in actor.Config", func(f *facts) string {
+	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or system.mailboxBytes", func(f *facts) string {
 		if !f.work.unbounded || isLoopback(f.self.Addr) {
 			return ""
 		}

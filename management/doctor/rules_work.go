@@ -23,7 +23,7 @@ var workRules = []rule{
 		}
 		return fmt.Sprintf("singletons or shards ran on two nodes at once, %d times", f.work.duplicates)
 	}},
-	{"actors-blocked", true, "troupe slowturns shows where they are. Bound the calls that they make, or use actor.Go", func(f *facts) string {
+	{"actors-blocked", true, "troupe slowturns shows where they are. The program has to limit the time of the calls that they make, or use actor.Go", func(f *facts) string {
 		return listed(fmt.Sprintf("actors have been busy with a single message for more than %v", blockedAfter), f.work.blocked)
 	}},
 	{"crash-loop", true, "the log has the errors with their stacks; fix the handler, or stop the sender of the failing messages",
@@ -64,7 +64,7 @@ var workRules = []rule{
 	{"saga-steps-overdue", false, "the log names the sagas; make their steps return when the context ends", func(f *facts) string {
 		return nonZero("steps of sagas ignore their timeout", f.work.overdueSteps)
 	}},
-	{"reminders-failing", false, "make the entities answer each delivery with reminder.Done, or cancel the reminders; " +
+	{"reminders-failing", false, "the program has to answer each delivery with reminder.Done, or cancel the reminders; " +
 		"they are retried by themselves", func(f *facts) string {
 		return listed("reminders fail again and again", f.work.failingReminders)
 	}},
@@ -78,7 +78,7 @@ var workRules = []rule{
 	{"shards-stuck", false, "find the entity that doesn't return: the log has its stack", func(f *facts) string {
 		return nonZero("shards could not be stopped", f.work.stuck)
 	}},
-	{"no-backup", false, "for no other host, start a second host; for mixed hosts, set Backups on all hosts, or finish the rolling update; " +
+	{"no-backup", false, "for no other host, start a second host; for mixed hosts, set sharding.backups or entityTypes.TYPE.backups alike on all hosts, or finish the rolling update; " +
 		"for hosts full, raise the memory limits, or add hosts; for pending, look for a host that doesn't answer, or a slow link; " +
 		"troupe shard backups lists the shards", func(f *facts) string {
 		return listed("shards have no backup, so a crash of this node would lose their states", f.work.withoutBackup)
@@ -126,14 +126,14 @@ var workRules = []rule{
 		func(f *facts) string {
 			return listed("feeds are behind", f.work.feedsBehind)
 		}},
-	{"entities-lingering", false, "let the work end, or set LingerTimeout to cancel it; troupe shard why names the entities of each shard",
+	{"entities-lingering", false, "let the work end, or set sharding.lingerTimeout or entityTypes.TYPE.lingerTimeout to cancel it; troupe shard why names the entities of each shard",
 		func(f *facts) string {
 			return listed("busy entities haven't followed their shards", f.work.neverIdleEntities)
 		}},
-	{"long-history", false, "register the type of their state, and set SnapshotEvery in their persistence config", func(f *facts) string {
+	{"long-history", false, "the program has to register the type of their state, and to set SnapshotEvery in their persistence config", func(f *facts) string {
 		return listed("entities will be unavailable for seconds when they move or restart, because they replay a long history", f.work.longHistories)
 	}},
-	{"deletions-waiting", false, "repair or resume the projection, whose state troupe projection list shows; if it may lose the events, deploy it with MayMissDeleted", func(f *facts) string {
+	{"deletions-waiting", false, "repair or resume the projection, whose state troupe projection list shows; if it may lose the events, the program has to declare it with MayMissDeleted", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""
 		}

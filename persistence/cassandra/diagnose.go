@@ -168,7 +168,7 @@ func settingRules(appendBytesMax int) []settingRule {
 				return ok && size < int64(needed)
 			},
 			consequence: fmt.Sprintf("a large append within Config.AppendBytesMax, which is %d, can fail in doubt", appendBytesMax),
-			advice: fmt.Sprintf("lower AppendBytesMax, or raise the setting in cassandra.yaml to at least %dMiB; commitlog_segment_size must be at least twice max_mutation_size",
+			advice: fmt.Sprintf("have the program lower AppendBytesMax, or raise the setting in cassandra.yaml to at least %dMiB; commitlog_segment_size must be at least twice max_mutation_size",
 				(needed+1<<20-1)>>20)},
 	}
 }

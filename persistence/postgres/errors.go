@@ -40,7 +40,7 @@ var advice = map[string]string{
 	insufficientPrivilege: "grant the user the rights on the schema and its tables, and EXECUTE on its functions, as docs/operate/schema-migrations.md shows",
 	undefinedTable:        "the tables are gone; restore them from a backup, or start again to make new ones",
 	"53100":               "the server's disk is full; free some space, nothing has to be restarted",
-	tooManyConnections:    "the server has no connection left: raise max_connections, lower ConnectionsMax (or Readers and Writers), or put a pooler in between",
+	tooManyConnections:    "the server has no connection left: raise max_connections, lower store.connectionsMax (or Readers and Writers in the program), or put a pooler in between",
 	"53":                  "the server is short of resources; look at its log",
 	lockNotAvailable:      "another process keeps a persistence id locked; look for one that is stuck in a transaction",
 	queryCanceled:         "the server took longer than Timeout or its own statement_timeout",
@@ -70,7 +70,7 @@ var (
 	serverFullTexts = []string{"too many clients", "too many connections", "remaining connection slots"}
 )
 
-const poolerFullAdvice = "the pooler has no connection left: raise the limit that it names, or lower ConnectionsMax"
+const poolerFullAdvice = "the pooler has no connection left: raise the limit that it names, or lower store.connectionsMax"
 
 const unknownAuthorityAdvice = "if a private authority has signed the server's certificate, as on Amazon RDS, " +
 	"name the file with that authority's certificate in PGSSLROOTCERT, or in the URL's parameter sslrootcert"

@@ -22,7 +22,7 @@ type unreplicated struct {
 const ownPrefix = "troupe "
 
 // UnreplicatedAdvice is the advice for operators when [Directory.Unreplicated] reports a key.
-const UnreplicatedAdvice = "call receptionist.Start on this node before anything subscribes, registers or publishes"
+const UnreplicatedAdvice = "the program has to call receptionist.Start on this node before anything subscribes, registers or publishes"
 
 // reportUnreplicated is called whenever a key is used. On the first use, it logs a warning if this
 // node is in a cluster but doesn't replicate its directory.

@@ -157,7 +157,7 @@ func (h *remoteHold) askAll(members []membership.Member) []answer {
 // checkRemoved returns nil if there are members with the given roles, and all of them have denied the
 // hold. Otherwise the projection may only be down.
 func checkRemoved(roles []string, members []membership.Member, answers []answer) error {
-	const remedy = "; if the projection was removed for good, declare it once more on any node, with MayMissDeleted"
+	const remedy = "; if the projection was removed for good, the program has to declare it once more on any node, with MayMissDeleted"
 	err := errors.New("this node isn't a member")
 	if len(roles) > 0 {
 		err = fmt.Errorf("no member declares it, or has the roles %q of its nodes: start such a node"+remedy, roles)
