@@ -40,9 +40,10 @@ func manage(n *Node, st *storage, tokenSource string) error {
 }
 
 // tokenSource returns the name of the variable TROUPE_TOKEN if the management token comes from
-// there, or if there is no token and the variable could supply one. Otherwise it returns "".
+// there, or if there is no token and the variable could supply one. Otherwise it returns "". With
+// Options.Loaded, the variable supplies a token only if the program itself has read it.
 func (s *Settings) tokenSource(o Options) string {
-	if o.Loaded || s.Management.Token != setting.Trim(os.Getenv(setting.TokenVariable)) {
+	if o.Loaded && s.Management.Token == "" || s.Management.Token != setting.Trim(os.Getenv(setting.TokenVariable)) {
 		return ""
 	}
 	return setting.TokenVariable

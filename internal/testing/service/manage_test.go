@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -154,4 +155,15 @@ func TestTheSignInPageNamesTheSourceOfTheToken(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, m.get(t, page), `"management.token"`)
 	require.NotContains(t, m.get(t, page), "TROUPE_TOKEN")
+}
+
+func TestAProgramThatLoadsItsSettingsIsToldOfTheVariableOnlyIfItHasReadIt(t *testing.T) {
+	for token, want := range map[string]string{"dev": "TROUPE_TOKEN has 3 bytes", "": "Writes is set without Token"} {
+		t.Setenv("TROUPE_TOKEN", token)
+		var s troupe.Settings
+		s.Cluster.Listen, s.Management = "127.0.0.1:0", management.Config{Listen: troupe.None, Token: token, Writes: true}
+		s.System.Logger = slog.New(slog.DiscardHandler)
+		_, err := troupe.Start(t.Context(), "shop", troupe.Options{Settings: &s, Loaded: true}, func(*troupe.Node) error { return nil })
+		require.ErrorContains(t, err, want)
+	}
 }
