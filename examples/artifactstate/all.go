@@ -17,6 +17,7 @@ import (
 	"github.com/mattn/go-colorable"
 	"github.com/mattn/go-isatty"
 
+	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
 	"github.com/troupe-go/troupe/examples/internal/launch"
 )
@@ -51,7 +52,7 @@ func runAll(o options, stdout, stderr io.Writer) int {
 		stdout = colorable.NewColorableStdout() // a Windows console may not understand escape sequences
 	}
 	nodes := nodesOf(o, data)
-	token := cmp.Or(os.Getenv(tokenVariable), rand.Text())
+	token := cmp.Or(launch.Token(o.settings.Settings), rand.Text())
 	err = launch.New(launch.Config{
 		Binary: binary,
 		Env:    append(os.Environ(), tokenVariable+"="+token),
@@ -61,14 +62,14 @@ func runAll(o options, stdout, stderr io.Writer) int {
 		// otherwise have to move.
 		LeaveOrder: [][]string{{"endpoint-1", "endpoint-2"}, {"entity-3"}, {"entity-2"}, {"entity-1"}},
 		Out:        stdout,
-		// The launcher's default, plus the time that the endpoints spend draining.
-		LeaveWithin: 13*time.Second + o.drain,
+		// The launcher's default, plus the time that the settings allow the endpoints for their last
+		// requests, and each of the four groups for its stop.
+		LeaveWithin: 13*time.Second + o.drain + o.settings.HTTP.Grace + 4*o.settings.System.StopBudget,
 		Color:       color,
 		Formed: func(w io.Writer, took time.Duration, members []launch.Member) {
 			writeWelcome(w, nodes, data, took, members)
 			if o.dashboard != "" {
-				fmt.Fprintf(w, "To watch it, open http://%s/ and type the token %s\n", o.dashboard, token)
-				fmt.Fprintf(w, "or, in a shell: TROUPE_NODE=%s TROUPE_TOKEN=%s go run ./cmd/troupe top\n\n", o.dashboard, token)
+				writeWatching(w, o, token)
 			}
 			fmt.Fprintf(w, "Ctrl-C makes all of them leave.\n\n")
 		},
@@ -100,9 +101,8 @@ func checkAll(o options, data string) error {
 		return err
 	}
 	// Opening the store creates its tables, before three processes try to do so at once. It also
-	// applies -take-over-from. The nodes don't receive that flag, because a restarted node must not
-	// take the data over again.
-	store, err := node.OpenData(context.Background(), data, o.seeds[0], o.takeOverFrom)
+	// applies -take-over-from, which the nodes don't receive.
+	store, err := node.OpenData(context.Background(), node.Config{Seeds: o.seeds, Data: data, TakeOverFrom: o.takeOverFrom, Settings: o.settings.Settings})
 	if err != nil {
 		return fmt.Errorf("%w; choose another place with -data", err)
 	}
@@ -115,14 +115,18 @@ func nodesOf(o options, data string) []launch.Node {
 	var nodes []launch.Node
 	for i, listen := range o.listen {
 		n := launch.Node{Name: fmt.Sprintf("entity-%d", i+1), Role: roleEntity, Listen: listen}
-		args := []string{"-data", data, fmt.Sprintf("-verify-reads=%t", o.verifyReads)}
+		// The empty flag overrides store.takeOverFrom in the inherited environment, because a
+		// restarted node must not take the data over again.
+		args := []string{"-data", data, "-take-over-from=", fmt.Sprintf("-verify-reads=%t", o.verifyReads)}
 		if i >= 3 {
 			n = launch.Node{Name: fmt.Sprintf("endpoint-%d", i-2), Role: roleEndpoint, Listen: listen, HTTP: o.http[i-3]}
 			args = []string{"-http", n.HTTP, "-ask-timeout", o.askTimeout.String(), "-drain", o.drain.String()}
 		}
+		dashboard := "none" // overrides management.listen in the inherited environment
 		if i == 3 && o.dashboard != "" {
-			args = append(args, "-dashboard", o.dashboard)
+			dashboard = o.dashboard
 		}
+		args = append(args, "-dashboard", dashboard)
 		if o.proofOfDeath != nil {
 			args = append(args, fmt.Sprint("-proof-of-death=", *o.proofOfDeath))
 		}
@@ -133,6 +137,9 @@ func nodesOf(o options, data string) []launch.Node {
 	return nodes
 }
 
+// samplePair is the pair of user and artifact in the commands that the launcher prints.
+var samplePair = artifact.Pair{User: "Michael", Artifact: 1}
+
 // writeWelcome prints the running nodes and some sample commands for a new user.
 func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Duration, members []launch.Member) {
 	first, second := "http://"+nodes[3].HTTP, "http://"+nodes[4].HTTP
@@ -140,14 +147,31 @@ func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Durat
 	_ = launch.WriteTable(w, nodes, members) // w never fails
 	fmt.Fprintf(w, "\n  data in %s (remove it to begin with nothing)\n", node.DataName(data))
 	fmt.Fprintf(w, "\nTo try it:\n\n")
-	const body = `'{"artifactId":1,"userId":"Michael"}'`
+	body := fmt.Sprintf(`'{"artifactId":%d,"userId":%q}'`, samplePair.Artifact, samplePair.User)
 	for _, route := range []string{"setArtifactReadByUser", "setArtifactAddedToUserFeed", "isArtifactReadByUser", "isArtifactInUserFeed",
 		"setArtifactRemovedFromUserFeed"} {
 		fmt.Fprintf(w, "  curl -H 'Content-Type: application/json' -d %s %s/artifactState/%s\n", body, first, route)
 	}
-	fmt.Fprintf(w, "  curl '%s/artifactState/getAllStates?artifactId=1&userId=Michael'\n", second)
+	fmt.Fprintf(w, "  curl '%s/artifactState/getAllStates?artifactId=%d&userId=%s'\n", second, samplePair.Artifact, samplePair.User)
 	fmt.Fprintf(w, "  curl %s/members\n", second)
 	fmt.Fprintf(w, "  curl %s/stats\n", second)
 	fmt.Fprintf(w, "\nTo drive it (in another terminal):\n\n"+
 		"  go run ./examples/artifactstate/load -users 1000 -duration 60s -targets %s,%s\n\n", first, second)
+}
+
+// writeWatching prints how to watch the cluster, and how to look up the entity that the commands of
+// writeWelcome create.
+func writeWatching(w io.Writer, o options, token string) {
+	site, server := "http://"+o.dashboard, o.dashboard
+	if o.settings.Management.TLS != nil {
+		site = "https://" + o.dashboard
+		server = site
+	}
+	command := fmt.Sprintf("TROUPE_NODE=%s %s=%s go run ./cmd/troupe", server, tokenVariable, token)
+	fmt.Fprintf(w, "To watch it, open %s/ and type the token %s\n", site, token)
+	fmt.Fprintf(w, "or, in a shell: %s top\n\n", command)
+	id := samplePair.ID()
+	fmt.Fprintf(w, "The curl commands above create the entity with the id %s. To look it up:\n\n", id)
+	fmt.Fprintf(w, "  %s/dashboard/#entity?type=%s&id=%s\n", site, node.EntityType, id)
+	fmt.Fprintf(w, "  %s entity show %s %s\n\n", command, node.EntityType, id)
 }

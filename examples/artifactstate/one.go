@@ -70,14 +70,14 @@ func (o options) config() node.Config {
 	if o.settings.Cluster.Bootstrap != nil {
 		c.Bootstrap, c.Origin = o.settings.Cluster.Bootstrap, o.settings.Cluster.Name
 	}
-	c.Settings = o.settings.Config
+	c.Settings = o.settings.Settings
 	c.Settings.System.StopBudget = cmp.Or(o.stopBudget, c.Settings.System.StopBudget)
 	c.ProofOfDeath = o.proofOfDeath
 	if len(o.http) > 0 {
 		c.HTTP = o.http[0]
 	}
 	c.Pod = o.discovery.pod
-	c.Dashboard, c.Token = o.dashboard, cmp.Or(os.Getenv(tokenVariable), o.settings.Management.Token)
+	c.Dashboard, c.Token = o.dashboard, launch.Token(o.settings.Settings)
 	if o.role == roleEntity {
 		c.Data, c.TakeOverFrom, c.VerifyReads = o.data, o.takeOverFrom, o.verifyReads
 	}
@@ -109,7 +109,11 @@ func checkOne(o options) error {
 // logger returns the node's logger. Each line includes the node's name, unless the node runs under
 // the launcher, which adds the name itself.
 func logger(o options, stdout io.Writer) *slog.Logger {
-	log := slog.New(slog.NewTextHandler(stdout, &slog.HandlerOptions{Level: levels[o.level]}))
+	level := &slog.HandlerOptions{Level: levels[o.level]}
+	log := slog.New(slog.NewTextHandler(stdout, level))
+	if o.settings.System.LogJSON {
+		log = slog.New(slog.NewJSONHandler(stdout, level))
+	}
 	if o.supervised {
 		return log
 	}

@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 	"github.com/troupe-go/troupe/telemetry/otel/otlp"
 )
 
@@ -41,17 +42,18 @@ type options struct {
 	level               string // name of the log level, a key of the map levels
 	trust               trust
 	discovery           discovery
-	// settings holds the contents of the -config file. The addresses and remoting settings are
-	// missing from it, because options.load merges them with the corresponding flags.
+	// settings holds the contents of the -config file and the TROUPE_ variables. For a setting that
+	// has a flag, use the flag's field instead, because options.load merges the two there.
 	settings settings
 	// supervised is set if a parent process controls this node. The node then ignores interrupts,
 	// and leaves the cluster when its standard input closes.
 	supervised bool
 }
 
-// settings is the structure of the -config file.
+// settings is the structure of the -config file: the settings of every Troupe service, and one more
+// section.
 type settings struct {
-	config.Config
+	troupe.Settings
 	// Traces configures the export of request spans to an OpenTelemetry collector.
 	Traces otlp.Config
 }
@@ -71,16 +73,16 @@ var levels = map[string]slog.Level{
 	"fatal": slog.LevelError + 4, "panic": slog.LevelError + 4, "disabled": math.MaxInt,
 }
 
-// tokenVariable names the environment variable that holds the dashboard's token. The troupe command
-// reads the same variable. The token isn't a flag, because other users of the machine can read
-// command lines.
-const tokenVariable = "TROUPE_TOKEN"
+// tokenVariable names the environment variable that holds the dashboard's token.
+const tokenVariable = launch.TokenVariable
 
 const usage = `artifactstate keeps two facts about every pair of user and artifact, in a cluster.
 
   artifactstate                       starts five processes: three entity nodes, two endpoints
   artifactstate -node entity ...      starts one node that keeps entities
   artifactstate -node endpoint ...    starts one node that serves HTTP
+
+The TROUPE_ variables of docs/operate/configuration.md apply in all three cases; flags win over them.
 
 `
 
@@ -137,13 +139,11 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if _, known := levels[o.level]; !known {
 		return o, fmt.Errorf("-log %q: choose debug, info, warn or error", *level)
 	}
-	if err := o.validate(); err != nil {
+	if err := o.load(*file, flags); err != nil {
 		return o, err
 	}
-	if *file != "" {
-		if err := o.load(*file, listen, seeds); err != nil {
-			return o, err
-		}
+	if err := o.validate(); err != nil {
+		return o, err
 	}
 	if _, err := o.trust.settings(); err != nil {
 		return o, err
@@ -153,6 +153,9 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	}
 	if o.dashboard == "none" {
 		o.dashboard = ""
+	}
+	if o.settings.Management.Socket != "" && o.dashboard == "" && !o.supervised { // of the launcher's nodes, only one has the dashboard
+		return o, errors.New("management.socket (TROUPE_MANAGEMENT_SOCKET) works only on a node with -dashboard")
 	}
 	return o, o.addresses(*listen, *web, *seeds)
 }

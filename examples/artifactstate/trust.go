@@ -15,7 +15,7 @@ type trust struct {
 	secretFile string
 	plaintext  bool
 	tlsFiles   string
-	file       remote.Config // cluster.remote section of the -config file
+	file       remote.Config // the section cluster.remote of the -config file and the variables
 }
 
 func (t *trust) define(flags *flag.FlagSet) {

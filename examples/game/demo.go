@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/examples/game/bot"
 	"github.com/troupe-go/troupe/examples/internal/launch"
 )
@@ -47,24 +49,49 @@ type demo struct {
 	nodes      []launch.Node
 	gateways   []string // addresses for players
 	management []string // management[i] is the address of the management server of nodes[i]
+	token      string   // the management token of all nodes
+}
+
+// readVariables reads the TROUPE_ environment variables, which the nodes inherit. It returns an error
+// for those that six nodes can't share.
+func readVariables() (s troupe.Settings, _ error) {
+	if err := config.Load("", &s); err != nil {
+		return s, err
+	}
+	const ownServer = "each node needs a management server of its own"
+	return s, launch.CheckShared(s,
+		launch.Unshared{Variable: "TROUPE_CLUSTER_SEEDS", IsSet: len(s.Cluster.Seeds) > 0, Why: "these nodes are each other's seeds"},
+		launch.Unshared{Variable: "TROUPE_MANAGEMENT_LISTEN", IsSet: s.Management.Listen != "", Why: ownServer},
+		launch.Unshared{Variable: "TROUPE_MANAGEMENT_ADVERTISE", IsSet: s.Management.Advertise != "", Why: ownServer},
+		launch.Unshared{Variable: "TROUPE_MANAGEMENT_SOCKET", IsSet: s.Management.Socket != "", Why: ownServer},
+		launch.Unshared{Variable: "TROUPE_MANAGEMENT_TLS", IsSet: s.Management.TLS != nil, Why: "the launcher probes the nodes without TLS"},
+	)
 }
 
 func newDemo(host string, firstPort int) (*demo, error) {
+	settings, err := readVariables()
+	if err != nil {
+		return nil, err
+	}
+	var quiet []string
+	if _, isSet := settings.System.LogLevels["/"]; !isSet { // the flag would override the variable
+		quiet = []string{"-log", "error"}
+	}
 	var taken []error
 	addr := func(offset int) string {
 		a := fmt.Sprint(host, ":", firstPort+offset)
 		taken = append(taken, launch.CheckListen(a, "-port"))
 		return a
 	}
-	d := &demo{gateways: []string{addr(0), addr(1)}}
+	d := &demo{gateways: []string{addr(0), addr(1)}, token: cmp.Or(launch.Token(settings), rand.Text())}
 	seeds := []string{addr(2), addr(3), addr(4), addr(5), addr(6), addr(7)}
 	for i, listen := range seeds {
 		role := []string{"gateway", "world", "compute"}[i/2]
 		d.management = append(d.management, addr(8+i))
-		d.nodes = append(d.nodes, launch.Node{Name: fmt.Sprint(role, "-", 1+i%2), Listen: listen, Args: []string{
+		d.nodes = append(d.nodes, launch.Node{Name: fmt.Sprint(role, "-", 1+i%2), Listen: listen, Args: append([]string{
 			"-roles", role, "-listen", listen, "-seeds", strings.Join(seeds, ","), "-management", d.management[i],
-			"-players", d.gateways[i%2], "-log", "error",
-		}})
+			"-players", d.gateways[i%2],
+		}, quiet...)})
 	}
 	return d, errors.Join(taken...)
 }
@@ -95,17 +122,16 @@ func (d *demo) run(bots int) error {
 	defer playing.Wait()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	token := cmp.Or(os.Getenv("TROUPE_TOKEN"), rand.Text())
 	return launch.New(launch.Config{
 		Binary: binary, Nodes: d.nodes, Out: os.Stdout, RestartLeft: true, Members: d.readyNodes, LeaveWithin: time.Minute,
-		Env: append(os.Environ(), launchedVariable+"=1", "TROUPE_TOKEN="+token),
+		Env: append(os.Environ(), launchedVariable+"=1", launch.TokenVariable+"="+d.token),
 		// Each role leaves before the role that it depends on.
 		LeaveOrder: [][]string{{"gateway-1", "gateway-2"}, {"world-1", "world-2"}, {"compute-1", "compute-2"}},
 		Formed: func(w io.Writer, _ time.Duration, _ []launch.Member) {
 			for i := range bots {
 				playing.Go(func() { d.play(ctx, i) })
 			}
-			fmt.Fprintf(w, welcome, bots, strings.Replace(d.gateways[0], ":", " ", 1), d.management[0], token)
+			fmt.Fprintf(w, welcome, bots, strings.Replace(d.gateways[0], ":", " ", 1), d.management[0], d.token)
 		},
 	}).Run(ctx)
 }

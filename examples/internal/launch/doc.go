@@ -1,7 +1,8 @@
 // Package launch runs the nodes of an example as child processes of one parent.
 //
 // Call [CheckListen] and [CheckFile] first, to detect occupied ports and unusable data files before
-// any node starts. Then call [New] and [Launcher.Run].
+// any node starts, and [CheckShared] to detect environment variables that the nodes can't share. Then
+// call [New] and [Launcher.Run].
 //
 // Guarantees:
 //

@@ -3,7 +3,9 @@ package node
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -49,9 +51,9 @@ type Config struct {
 	// Remote configures how nodes authenticate each other: secrets and TLS. The zero value
 	// is enough for nodes on one machine.
 	Remote remote.Config
-	// Settings holds the detailed settings from a configuration file. The other fields of Config
-	// override them.
-	Settings config.Config
+	// Settings holds the detailed settings from a configuration file and the environment. The other
+	// fields of Config override them, except for Version. Its roles are added to Role.
+	Settings troupe.Settings
 	// HTTP is the address to serve HTTP on, host:port; empty for none.
 	HTTP string
 	// Token is the secret that authorises an operator to inspect this node, through the dashboard
@@ -95,7 +97,7 @@ func (c Config) origin() string {
 
 // options converts c to the options for [troupe.Run].
 func (c Config) options() troupe.Options {
-	s := &troupe.Settings{Config: c.Settings, Store: troupe.StoreSettings{URL: troupe.None}}
+	s := &troupe.Settings{Config: c.Settings.Config, HTTP: c.Settings.HTTP, Store: troupe.StoreSettings{URL: troupe.None}}
 	o := troupe.Options{Settings: s, Loaded: true, JournalKey: settingJournal}
 	if c.ProofOfDeath != nil {
 		o.Configure = func(s *troupe.Settings) error {
@@ -107,17 +109,29 @@ func (c Config) options() troupe.Options {
 	if c.Traces != nil {
 		s.System.Tracer = oteltroupe.NewTracer(c.Traces)
 	}
-	s.Cluster = config.Or(cluster.Config{
-		Listen: c.Listen, Seeds: c.Seeds, Bootstrap: c.Bootstrap, Roles: []string{c.Role}, Remote: c.Remote, AppVersion: c.Version,
-	}, s.Cluster)
-	s.HTTP = troupe.HTTPSettings{Listen: cmp.Or(c.HTTP, troupe.None), Drain: cmp.Or(c.Drain, -1), Grace: c.AskTimeout + graceMargin}
+	roles := s.Cluster.Roles
+	if !slices.Contains(roles, c.Role) {
+		roles = append([]string{c.Role}, roles...)
+	}
+	s.Cluster = config.Or(cluster.Config{Listen: c.Listen, Seeds: c.Seeds, Bootstrap: c.Bootstrap, Roles: roles, Remote: c.Remote}, s.Cluster)
+	s.Cluster.AppVersion = cmp.Or(s.Cluster.AppVersion, c.Version)
+	s.Sharding.RebalanceEvery = cmp.Or(s.Sharding.RebalanceEvery, rebalanceEvery)
+	s.HTTP.Listen, s.HTTP.Drain = cmp.Or(c.HTTP, troupe.None), cmp.Or(c.Drain, -1)
+	s.HTTP.Grace = cmp.Or(s.HTTP.Grace, c.AskTimeout+graceMargin)
 	s.Management = c.management()
 	if c.Role == RoleEntity {
-		driver, at := locate(c.Data)
-		o.Drivers = []persistence.Driver{driver}
-		s.Store = troupe.StoreSettings{URL: at, Owner: ownerOf(c.origin()), TakeOverFrom: c.TakeOverFrom}
+		driver, store := c.store()
+		o.Drivers, s.Store = []persistence.Driver{driver}, store
 	}
 	return o
+}
+
+// store returns the driver and the settings of an entity node's store.
+func (c Config) store() (persistence.Driver, troupe.StoreSettings) {
+	driver, at := locate(c.Data)
+	s := c.Settings.Store
+	s.URL, s.Owner, s.TakeOverFrom = at, cmp.Or(s.Owner, ownerOf(c.origin())), c.TakeOverFrom
+	return driver, s
 }
 
 // management returns the configuration of the node's management API. A node without a management
@@ -125,9 +139,6 @@ func (c Config) options() troupe.Options {
 // can't be inspected at all.
 func (c Config) management() management.Config {
 	m := config.Or(management.Config{Listen: c.Dashboard, Token: c.Token}, c.Settings.Management)
-	if m.Token == "" {
-		m = management.Config{Accepted: m.Accepted}
-	}
 	m.Listen = cmp.Or(m.Listen, troupe.None)
 	return m
 }
@@ -135,7 +146,7 @@ func (c Config) management() management.Config {
 // StopsWithin returns the longest time that the node needs to leave the cluster and exit. Don't
 // kill its process earlier.
 func (c Config) StopsWithin() time.Duration {
-	return cmp.Or(c.Settings.System.StopBudget, c.Drain+c.AskTimeout+stopWithin)
+	return cmp.Or(c.Settings.System.StopBudget, c.Drain+max(c.AskTimeout, c.Settings.HTTP.Grace)+stopWithin)
 }
 
 // Validate reports all missing or conflicting fields in one error. It doesn't check individual
@@ -148,8 +159,14 @@ func (c Config) Validate() error {
 	if c.Role == RoleEntity && c.Data == "" {
 		errs = append(errs, errors.New("no data: an entity node needs a file or a database"))
 	}
-	if c.Dashboard != "" && c.Token == "" {
-		errs = append(errs, errors.New("the dashboard needs a token"))
+	needsToken := func(what string, isUsed bool) {
+		if isUsed && c.management().Token == "" {
+			errs = append(errs, fmt.Errorf("%s needs a token: set TROUPE_TOKEN", what))
+		}
 	}
+	needsToken("the dashboard", c.Dashboard != "")
+	needsToken("management.writes", c.Settings.Management.Writes)
+	needsToken("management.values", c.Settings.Management.Values)
+	needsToken("management.reportsIn", c.Settings.Management.ReportsIn != "")
 	return errors.Join(errs...)
 }

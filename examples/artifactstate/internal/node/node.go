@@ -26,16 +26,16 @@ import (
 // entities. A new process can join as a new member.
 var ErrRemoved = errors.New("removed from the cluster")
 
+// EntityType is the name of the entity type, which is also part of the entities' persistence ids.
+const EntityType = "artifactstate"
+
 const (
 	systemName = "artifactstate"
-	// entityName is the name of the entity type, which is also part of the entities' persistence
-	// ids.
-	entityName = "artifactstate"
 	// snapshotEvery is the number of events between snapshots. It keeps recoveries short for
 	// entities that change often.
 	snapshotEvery = 200
-	// rebalanceEvery is the interval of shard rebalancing. It is short, so that someone who tries
-	// the example soon sees shards move to a new node.
+	// rebalanceEvery is the default interval of shard rebalancing. It is short, so that someone who
+	// tries the example soon sees shards move to a new node.
 	rebalanceEvery = 2 * time.Second
 	// stopWithin is the time allowed for the shutdown if no stop budget is set. The time to drain
 	// HTTP requests is added to it.
@@ -108,7 +108,7 @@ func (n *service) setup() error {
 
 func (n *service) startEntities() (err error) {
 	var cfg troupe.EntityConfig[artifact.State, artifact.Command]
-	cfg.Sharding.Role, cfg.Sharding.ProxyOnly, cfg.Sharding.RebalanceEvery = RoleEntity, n.config.Role != RoleEntity, rebalanceEvery
+	cfg.Sharding.Role, cfg.Sharding.ProxyOnly = RoleEntity, n.config.Role != RoleEntity
 	if store, ok := n.Backend().Store.(persistence.DurableStore); ok {
 		cfg.Persistence = persistence.Config[artifact.State]{
 			Journal:   &journal{Journal: store, log: n.config.Log, fenced: n.fenced},
@@ -118,7 +118,7 @@ func (n *service) startEntities() (err error) {
 			return err
 		}
 	}
-	n.shards, err = troupe.EventSourced(n.Node, entityName, entity{now: n.System().Clock().Now, host: n.Cluster().Self().Addr}, cfg)
+	n.shards, err = troupe.EventSourced(n.Node, EntityType, entity{now: n.System().Clock().Now, host: n.Cluster().Self().Addr}, cfg)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
@@ -75,14 +76,17 @@ func locate(data string) (persistence.Driver, string) {
 // and the name survives a restart of all nodes.
 func ownerOf(origin string) string { return systemName + "@" + origin }
 
-// OpenData opens data, a file path or database URL, on behalf of the cluster that origin identifies
-// (see Config.Origin). If the data belongs to the cluster named takeOverFrom, OpenData transfers
-// the ownership.
-func OpenData(ctx context.Context, data, origin, takeOverFrom string) (persistence.DurableStore, error) {
-	driver, at := locate(data)
-	store, err := driver.OpenStore(ctx, persistence.Location{URL: at, Owner: ownerOf(origin), TakeOverFrom: takeOverFrom})
+// OpenData opens c.Data as an entity node with the configuration c would. If the data belongs to the
+// cluster named c.TakeOverFrom, OpenData transfers the ownership.
+func OpenData(ctx context.Context, c Config) (persistence.DurableStore, error) {
+	driver, s := c.store()
+	at := persistence.Location{URL: s.URL, Schema: s.Schema, Owner: s.Owner, TakeOverFrom: s.TakeOverFrom, ConnectionsMax: s.ConnectionsMax}
+	if at.Owner == troupe.None {
+		at.Owner = ""
+	}
+	store, err := driver.OpenStore(ctx, at)
 	if err != nil {
-		return nil, explainOwner(data, fmt.Errorf("open the data: %w", err))
+		return nil, explainOwner(c.Data, fmt.Errorf("open the data: %w", err))
 	}
 	return store, nil
 }
