@@ -60,6 +60,30 @@ func TestOnlyASlowMessageMakesATurnSlow(t *testing.T) {
 	}
 }
 
+// With the race detector, this also shows that the watchdog may read the type while the actor runs.
+func TestASlowTurnNamesTheTypeOfItsMessage(t *testing.T) {
+	for title, option := range map[string]actor.SpawnOption{"worker": actor.StashMax(1), "dedicated": actor.Dedicated{}} {
+		t.Run(title, func(t *testing.T) {
+			withSlowTurns(t, func(sys *actor.System, _ *atomic.Int32) {
+				types := make(chan string, 10)
+				reports := spawn(t, sys, "reports", func(ctx *actor.Context) { types <- ctx.Message().(actor.SlowTurn).MessageType })
+				require.NoError(t, actor.Subscribe[actor.SlowTurn](sys, reports))
+				pid := spawn(t, sys, "mailer", func(ctx *actor.Context) {
+					if _, isQuick := ctx.Message().(int); !isQuick {
+						time.Sleep(3 * time.Second)
+					}
+				}, option)
+				for _, msg := range []any{1, "a letter", 2, []byte("a parcel"), 3} {
+					pid.Tell(msg)
+				}
+				time.Sleep(2 * time.Second)
+				require.Equal(t, "string", <-types, "the report doesn't wait for the handler")
+				require.Equal(t, "[]uint8", <-types)
+			})
+		})
+	}
+}
+
 func TestTheLatestFailuresAreKept(t *testing.T) {
 	withSlowTurns(t, func(sys *actor.System, _ *atomic.Int32) {
 		for i := range 130 {

@@ -1,5 +1,7 @@
 package actor
 
+import "reflect"
+
 // Pending returns how many messages are waiting in the actor's mailbox, and whether the
 // actor is handling one or about to. A message that it is about to handle still counts as waiting.
 // The numbers may be out of date when the caller reads them. Pending doesn't block and is safe for
@@ -30,6 +32,13 @@ func (runtimeOf) IsHandling(to PID) bool {
 	c := mailboxBehind(to.p.t)
 	return c != nil && c.msg != nil
 }
+
+// messageType returns the type of the message that the actor is handling, or nil. Like IsHandling, it
+// may be called outside the actor's turn. It uses only the type word of the interface, which points to
+// immutable data, and never follows the pointer to the message.
+//
+//go:norace
+func (c *cell) messageType() reflect.Type { return reflect.TypeOf(c.msg) }
 
 // mailboxBehind returns the local actor that receives all messages sent to the target to. It
 // returns nil if there is no such actor, or if the actor has failed or stopped.

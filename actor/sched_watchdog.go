@@ -3,6 +3,7 @@ package actor
 import (
 	"bytes"
 	"cmp"
+	"reflect"
 	"runtime"
 	"slices"
 	"sync"
@@ -20,6 +21,9 @@ import (
 // replaces the labels, as pprof.Do does, the report shows up to four candidate stacks.
 type SlowTurn struct {
 	Actor PID
+	// MessageType is the Go type of the message, such as "shop.Order". It is empty if the actor was
+	// slow outside a handler, for example in PreStart.
+	MessageType string
 	// For is how long the message had taken when it was noticed.
 	For time.Duration
 	// Stack is the stack of the actor's goroutine. It can be empty, because stacks are captured at
@@ -61,6 +65,7 @@ type turnWatch struct {
 	handled   uint64 // the cell's count of handled messages when timing began
 	since     time.Time
 	reported  bool
+	message   reflect.Type // type of the slow message, or nil; set when the turn is reported
 }
 
 // watchOf returns a watchdog record for the turn of c on this worker, timed from now. c may be nil.
@@ -87,10 +92,12 @@ type turnsFound struct {
 // reached limit.
 func (f *turnsFound) check(v *turnWatch, now time.Time, limit time.Duration) {
 	f.running = append(f.running, v.cell)
+	// The type is read before the count, so that an unchanged count shows that it is the slow message's.
+	message := v.cell.messageType()
 	if handled := v.cell.mailbox.handled(); handled != v.handled {
 		v.handled, v.since, v.reported = handled, now, false
 	} else if !v.reported && now.Sub(v.since) >= limit {
-		v.reported = true
+		v.reported, v.message = true, message
 		f.slow = append(f.slow, *v)
 	}
 }
@@ -258,9 +265,13 @@ func (d *watchdog) report(now time.Time, slow []turnWatch) {
 		}
 		for i, v := range slow {
 			event := SlowTurn{Actor: PID{p: &v.cell.process}, For: now.Sub(v.since), Stack: stacks.of(v.goroutine)}
+			if v.message != nil {
+				event.MessageType = v.message.String()
+			}
 			sys := v.cell.sys
 			if i < loud {
-				sys.Log().Warn().Str("actor", v.cell.path()).Stringer("for", event.For).Str(logging.StackField, event.Stack).Msg("slow turn")
+				sys.Log().Warn().Str("actor", v.cell.path()).Str("type", event.MessageType).Stringer("for", event.For).
+					Str(logging.StackField, event.Stack).Msg("slow turn")
 			}
 			sys.Publish(event)
 		}
