@@ -27,9 +27,9 @@ const (
 // walks of the actor tree.
 func busiestDuration(q url.Values) time.Duration { return 2 * walkDuration(q) }
 
-// busiestHandler finds the entities and shards of this node that handle the most messages. It walks
-// the actor tree twice on demand and compares the message counters, so it adds no cost to message
-// processing.
+// busiestHandler finds the entities and shards of this node that handle the most messages, and
+// the entities for which the most messages wait. It walks the actor tree twice on demand and compares
+// the message counters, so it adds no cost to message processing.
 type busiestHandler struct {
 	sys  *actor.System
 	tree *walker
@@ -77,7 +77,8 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 	})
 	sched.Sleep(h.sys, busiestInterval)
 	var seconds float64
-	entities, shards := []adminapi.Load{}, map[entityPath]adminapi.Load{}
+	entities, backlogs := ranking{by: byWork}, ranking{by: byWaiting}
+	shards := map[entityPath]adminapi.Load{}
 	h.tree.each(context.Background(), func(a actor.ActorInfo) {
 		if seconds == 0 {
 			seconds = sched.Now(h.sys).Sub(began).Seconds()
@@ -93,26 +94,42 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 		load := adminapi.Load{
 			Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting,
 		}
-		entities = append(entities, load)
-		if len(entities) == maxPage {
-			entities = busiest(entities)
+		entities.add(load)
+		if load.Waiting > 0 {
+			backlogs.add(load)
 		}
 		e.id = ""
 		shards[e] = adminapi.Load{
 			Type: e.typ, Shard: e.shard, PerSecond: shards[e].PerSecond + load.PerSecond, Waiting: shards[e].Waiting + load.Waiting,
 		}
 	})
-	return adminapi.Busiest{
-		Node: h.sys.Addr(), Entities: busiest(entities), Shards: busiest(slices.AppendSeq([]adminapi.Load{}, maps.Values(shards))),
+	ofShards := ranking{byWork, slices.Collect(maps.Values(shards))}
+	return adminapi.Busiest{Node: h.sys.Addr(), Entities: entities.top(), Shards: ofShards.top(), Backlogs: backlogs.top()}
+}
+
+// ranking finds the maxBusiest highest loads, and keeps at most maxPage of them while it does so.
+type ranking struct {
+	by  func(adminapi.Load) float64
+	all []adminapi.Load
+}
+
+// byWork ranks by messages per second plus queued messages.
+func byWork(l adminapi.Load) float64 { return l.PerSecond + float64(l.Waiting) }
+
+// byWaiting ranks by queued messages alone, because a slow entity handles few messages, and would
+// otherwise be hidden behind fast and popular ones.
+func byWaiting(l adminapi.Load) float64 { return float64(l.Waiting) }
+
+func (r *ranking) add(l adminapi.Load) {
+	if r.all = append(r.all, l); len(r.all) == maxPage {
+		r.all = r.top()
 	}
 }
 
-// busiest sorts all in place and returns the maxBusiest highest loads. It ranks by messages per
-// second plus queued messages, so that a stuck entity also ranks high.
-func busiest(all []adminapi.Load) []adminapi.Load {
-	slices.SortFunc(all, func(a, b adminapi.Load) int {
-		return cmp.Or(cmp.Compare(b.PerSecond+float64(b.Waiting), a.PerSecond+float64(a.Waiting)), cmp.Compare(a.Type, b.Type),
-			cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID))
+// top returns the highest loads, highest first. The result is never nil, so that JSON shows a list.
+func (r *ranking) top() []adminapi.Load {
+	slices.SortFunc(r.all, func(a, b adminapi.Load) int {
+		return cmp.Or(cmp.Compare(r.by(b), r.by(a)), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID))
 	})
-	return all[:min(len(all), maxBusiest)]
+	return append([]adminapi.Load{}, r.all[:min(len(r.all), maxBusiest)]...)
 }

@@ -107,3 +107,7 @@ func (l *deadLetterLog) list(w http.ResponseWriter, r *http.Request) {
 	body.Letters, body.Skipped = l.latest(limit)
 	writeJSON(w, http.StatusOK, body)
 }
+
+func serveReasons(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, adminapi.Reasons{Reasons: adminapi.AllReasons})
+}

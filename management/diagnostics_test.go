@@ -103,16 +103,16 @@ func TestSlowTurnsAreListedWithTheirStacksUpToALimitOf100(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		n := nodes[0]
 		for range 101 {
-			n.sys.Publish(actor.SlowTurn{Actor: n.sys.RefAt("", "/user/sloth"), For: time.Second, Stack: "main.sleep()"})
+			n.sys.Publish(actor.SlowTurn{Actor: n.sys.RefAt("", "/user/sloth"), MessageType: "shop.Nap", For: time.Second, Stack: "main.sleep()"})
 		}
 		type body struct {
 			SlowTurns []struct {
-				Time              time.Time
-				Actor, For, Stack string
+				Time                       time.Time
+				Actor, Message, For, Stack string
 			}
 		}
 		all := get[body](n, "/api/v1/slow-turns").SlowTurns
 		require.Len(t, all, 100)
-		require.Equal(t, "troupe://shop@a:1/user/sloth 1s main.sleep()", all[0].Actor+" "+all[0].For+" "+all[0].Stack)
+		require.Equal(t, "troupe://shop@a:1/user/sloth shop.Nap 1s main.sleep()", all[0].Actor+" "+all[0].Message+" "+all[0].For+" "+all[0].Stack)
 	})
 }

@@ -60,8 +60,9 @@ func statusName(s membership.Status) string {
 func roles(x membership.Member) []string { return append([]string{}, x.Roles...) }
 
 // maxRef is the length, in bytes, at which the name of a ref is truncated for display. A path
-// received from another node can be very long.
-const maxRef = 512
+// received from another node can be very long. The ref of any entity fits, although escaping may
+// triple the length of its id.
+const maxRef = 1024
 
 func refName(p actor.PID) string {
 	if p.IsZero() {

@@ -103,6 +103,13 @@ paths:
       responses:
         "200": {description: A page of members, content: {application/json: {schema: {$ref: "#/components/schemas/Nodes"}}}}
         default: {$ref: "#/components/responses/problem"}
+  /api/v1/servers:
+    get:
+      summary: Where the members serve their dashboards, and which of them show stored events
+      parameters: [{$ref: "#/components/parameters/node"}]
+      responses:
+        "200": {description: "The servers of all members, or of the given one", content: {application/json: {schema: {$ref: "#/components/schemas/Servers"}}}}
+        default: {$ref: "#/components/responses/problem"}
   /api/v1/figures:
     get:
       summary: Statistics of this node
@@ -165,6 +172,14 @@ paths:
       parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/node"}]
       responses:
         "200": {description: The dead letters, content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetters"}}}}
+        default: {$ref: "#/components/responses/problem"}
+  /api/v1/dead-letter-reasons:
+    get:
+      summary: What each reason for dead letters means, and whether to act
+      responses:
+        "200":
+          description: The reasons
+          content: {application/json: {schema: {type: object, required: [reasons], properties: {reasons: {type: array, items: {$ref: "#/components/schemas/Reason"}}}}}}
         default: {$ref: "#/components/responses/problem"}
   /api/v1/shards:
     get:
@@ -238,12 +253,12 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/busiest:
     get:
-      summary: The 20 entities and shards of this node that handle the most messages, measured for a second
+      summary: The 20 entities and shards of this node that handle the most messages, measured for a second, and the 20 entities for which the most messages wait
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200":
           description: The busiest first
-          content: {application/json: {schema: {type: object, required: [node, entities, shards], properties: {node: {type: string}, entities: {type: array, items: {$ref: "#/components/schemas/Load"}}, shards: {type: array, items: {$ref: "#/components/schemas/Load"}}}}}}
+          content: {application/json: {schema: {type: object, required: [node, entities, shards], properties: {node: {type: string}, entities: {type: array, items: {$ref: "#/components/schemas/Load"}}, shards: {type: array, items: {$ref: "#/components/schemas/Load"}}, backlogs: {type: array, items: {$ref: "#/components/schemas/Load"}}}}}}
         default: {$ref: "#/components/responses/problem"}
   /api/v1/singletons:
     get:
@@ -1324,4 +1339,23 @@ components:
     SlowTurn:
       type: object
       required: [time, actor, for, stack]
-      properties: {time: {type: string}, actor: {type: string}, for: {type: string}, stack: {type: string}}
+      properties: {time: {type: string}, actor: {type: string}, message: {type: string, description: The Go type of the message}, for: {type: string}, stack: {type: string}}
+    Reason:
+      type: object
+      required: [name, meaning, advice]
+      properties: {name: {type: string}, meaning: {type: string}, advice: {type: string}}
+    Servers:
+      type: object
+      required: [servers, unasked]
+      properties:
+        servers:
+          type: array
+          items:
+            type: object
+            required: [node, journal]
+            properties:
+              node: {type: string}
+              url: {type: string, description: "The member's dashboard; missing if it has no management port of its own"}
+              local: {type: boolean, description: "True if only the member's own machine can open the URL"}
+              journal: {type: boolean, description: True if the member shows stored events}
+        unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}

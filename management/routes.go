@@ -123,9 +123,11 @@ func (d *dependencies) nodeRoutes() routeTable {
 	nodes, profiles := nodesHandler{d.cl, d.peers, d.doctor}, profilesHandler{d.sys, make(chan struct{}, 1)}
 	return routeTable{
 		clusterRoute("/api/v1/nodes", handlers{get: nodes.list}),
+		nodeRoute(serversPath, handlers{get: serversHandler{d.cl, d.peers, d.cfg}.list}),
 		nodeRoute("/api/v1/figures", handlers{get: nodes.figures}),
 		nodeRoute("/api/v1/events", handlers{get: d.history.list}),
 		nodeRoute("/api/v1/dead-letters", handlers{get: d.deadLetters.list}),
+		clusterRoute("/api/v1/dead-letter-reasons", handlers{get: serveReasons}),
 		nodeRoute("/api/v1/log", handlers{get: d.log.list}),
 		clusterRoute("/api/v1/log/live", handlers{get: d.inRealTime(liveLogHandler{d.cl, d.peers, d.slots}.tail)}),
 		nodeRoute("/api/v1/log-levels", handlers{get: logLevelsHandler{d.sys, d.cfg.Writes}.list}),

@@ -60,7 +60,10 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	}}
 	name := "the management at " + s.Addr()
 	certificate.Watch(cl.System(), name, cfg.TLS)
-	s.http.RegisterOnShutdown(func() { certificate.Forget(cl.System(), name) })
+	s.http.RegisterOnShutdown(func() {
+		certificate.Forget(cl.System(), name)
+		component.Remove[dashboardAddress](cl.System(), name)
+	})
 	gated := port.Guard(s.http).Listener(l)
 	if err := component.Put(cl.System(), portName, port); err != nil {
 		return nil, errors.Join(err, l.Close())
@@ -85,6 +88,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	err = cl.System().OnStop(actor.PhaseActorSystemTerminate, "stop management", func(context.Context) error { return s.Close() })
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+	if cfg.Token != "" { // without a token, the dashboard is empty
+		if err := component.Put(cl.System(), name, dashboardAddress{s.advertised, cfg.TLS != nil}); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
 	}
 	cl.System().Log().Info().Str("address", s.Addr()).Str("known as", s.advertised).Bool("writes", cfg.Writes).Msg("management is served")
 	if ip := l.Addr().(*net.TCPAddr).IP; cfg.Token != "" && cfg.TLS == nil && !ip.IsLoopback() {

@@ -38,7 +38,8 @@ func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.ring.add(adminapi.SlowTurn{
-			Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), For: e.For.String(), Stack: e.Stack[:min(len(e.Stack), maxStack)],
+			Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), Message: e.MessageType, For: e.For.String(),
+			Stack: e.Stack[:min(len(e.Stack), maxStack)],
 		})
 	}
 	return nil

@@ -11,8 +11,8 @@ const (
 	maxEventsBuffer = 1000             // events buffered before a slow client is disconnected
 	writeTimeout    = 10 * time.Second // a client that blocks a write this long is disconnected
 	// keepAliveInterval is the time between keep-alive comments, which prevent proxies from closing
-	// an idle stream.
-	keepAliveInterval = 10 * time.Second
+	// an idle stream. The dashboard relies on them to notice a frozen node; see dashboard/api.js.
+	keepAliveInterval = 2 * time.Second
 )
 
 // streamSlots limits the number of clients that receive server-sent events.

@@ -206,7 +206,7 @@ func TestFollowPrintsLogsAndDeadLettersUntilTheNodeStopsOrRefuses(t *testing.T) 
 }
 
 func TestDeadLettersShowAsksInWordsButPrintRefsAsNames(t *testing.T) {
-	const letters = `{"letters":[
+	const letters = `{"counts":{"late reply":7,"actor stopped":1,"of a later release":1},"letters":[
 		{"time":"2026-01-02T03:04:06Z","reason":"late reply","message":"int","to":"/temp/1","toDescription":"an ask that has ended"},
 		{"time":"2026-01-02T03:04:05Z","reason":"actor stopped","message":"int","to":"/user/a","from":"/temp/2","fromDescription":"an ask"},
 		{"time":"2026-01-02T03:04:04Z","reason":"late reply","message":"int","to":"/temp/3","from":"/user/b"}]}`
@@ -222,6 +222,10 @@ func TestDeadLettersShowAsksInWordsButPrintRefsAsNames(t *testing.T) {
 		})}, command)
 	}
 	table := run("troupe deadletters")
+	late := adminapi.ReasonNamed("late reply")
+	require.Regexp(t, `late reply +7 +`+late.Meaning+`\s+`+late.Advice, table)
+	require.Regexp(t, `of a later release +1 +This release doesn't know`, table)
+	require.Contains(t, table, "This is a sample: 3 of 9 dead letters.")
 	require.Regexp(t, `(?m)int +an ask that has ended\b`, table)
 	require.Regexp(t, `(?m)int +/user/a +an ask$`, table)
 	require.Regexp(t, `(?m)int +/temp/3 +/user/b$`, table, "an older node sends no descriptions")

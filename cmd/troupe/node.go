@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -33,9 +34,13 @@ func deadLetters(c *call, _ []string) error {
 		}
 		return c.print(&latest)
 	}
-	counts.add("REASON", "COUNT")
-	for _, reason := range slices.Sorted(maps.Keys(all.Counts)) {
-		counts.add(reason, all.Counts[reason])
+	counts.add("REASON", "COUNT", "MEANING")
+	var total uint64
+	for _, name := range slices.Sorted(maps.Keys(all.Counts)) {
+		reason := adminapi.ReasonNamed(name)
+		counts.add(name, all.Counts[name], reason.Meaning)
+		counts.add("", "", reason.Advice)
+		total += all.Counts[name]
 	}
 	if err := counts.print(c.out); err != nil || len(all.Letters) == 0 {
 		return err
@@ -44,6 +49,9 @@ func deadLetters(c *call, _ []string) error {
 	latest.add("TIME", "REASON", "MESSAGE", "TO", "FROM")
 	for _, l := range all.Letters {
 		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, cmp.Or(l.ToDescription, l.To), cmp.Or(l.FromDescription, l.From))
+	}
+	if listed := uint64(len(all.Letters)); listed < total {
+		latest.add(fmt.Sprintf("This is a sample: %d of %d dead letters. Those of Troupe's own protocols are never listed.", listed, total))
 	}
 	return latest.print(c.out)
 }
@@ -92,9 +100,9 @@ func slowTurns(c *call, _ []string) error {
 		return c.printBody(body)
 	}
 	var t table
-	t.add("TIME", "NOTICED AFTER", "ACTOR")
+	t.add("TIME", "NOTICED AFTER", "ACTOR", "MESSAGE")
 	for _, x := range all.SlowTurns {
-		t.add(x.Time.Format(time.RFC3339), x.For, x.Actor)
+		t.add(x.Time.Format(time.RFC3339), x.For, x.Actor, x.Message)
 		t.name(x.Actor)
 	}
 	latest := slices.IndexFunc(all.SlowTurns, func(x adminapi.SlowTurn) bool { return x.Stack != "" })

@@ -146,12 +146,20 @@ func shardStop(c *call, args []string) error {
 
 func shardBusiest(c *call, _ []string) error {
 	return show(c, "/api/v1/busiest", func(b adminapi.Busiest, t *table) {
-		t.add("TYPE", "SHARD", "ENTITY", "HANDLED/S", "WAITING")
-		for _, l := range slices.Concat(b.Entities, b.Shards) {
-			t.add(l.Type, l.Shard, cmp.Or(l.ID, "all of the shard"), fmt.Sprintf("%.1f", l.PerSecond), l.Waiting)
-			if l.Path != "" {
-				t.name(l.Path)
+		list := func(loads []adminapi.Load) {
+			t.add("TYPE", "SHARD", "ENTITY", "HANDLED/S", "WAITING")
+			for _, l := range loads {
+				t.add(l.Type, l.Shard, cmp.Or(l.ID, "all of the shard"), fmt.Sprintf("%.1f", l.PerSecond), l.Waiting)
+				if l.Path != "" && !slices.Contains(t.names, l.Path) {
+					t.name(l.Path)
+				}
 			}
+		}
+		list(slices.Concat(b.Entities, b.Shards))
+		if len(b.Backlogs) > 0 {
+			t.add("")
+			t.add("The entities with the most waiting messages:")
+			list(b.Backlogs)
 		}
 	})
 }

@@ -114,10 +114,11 @@ type Topics struct {
 
 // SlowTurn records that an actor took too long to handle a message.
 type SlowTurn struct {
-	Time  time.Time `json:"time"`
-	Actor string    `json:"actor"`
-	For   string    `json:"for"` // how long the turn had lasted when it was noticed
-	Stack string    `json:"stack"`
+	Time    time.Time `json:"time"`
+	Actor   string    `json:"actor"`
+	Message string    `json:"message,omitempty"` // Go type of the message, if the actor was handling one
+	For     string    `json:"for"`               // how long the turn had lasted when it was noticed
+	Stack   string    `json:"stack"`
 }
 
 // SlowTurns lists the latest slow turns of a node.

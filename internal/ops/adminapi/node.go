@@ -44,6 +44,22 @@ type Nodes[F any] struct {
 	Next  int       `json:"next,omitempty"` // offset of the next page
 }
 
+// Server describes the management server of one member.
+type Server struct {
+	Node string `json:"node"`
+	// URL is the address of the member's dashboard. It is empty if the member has no management port
+	// of its own.
+	URL     string `json:"url,omitempty"`
+	Local   bool   `json:"local,omitempty"` // whether only the member's own machine can open URL
+	Journal bool   `json:"journal"`         // whether the member shows stored events
+}
+
+// Servers lists the management servers of the members.
+type Servers struct {
+	Servers []Server    `json:"servers"`
+	Unasked []NodeError `json:"unasked"`
+}
+
 // Runtime holds the statistics of the Go runtime. A limit of 0 means no limit. Counters count from
 // the start of the process.
 type Runtime struct {

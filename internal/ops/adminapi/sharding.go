@@ -118,11 +118,14 @@ type LatencyBucket struct {
 	Asks        uint64  `json:"asks"`
 }
 
-// Busiest lists the entities and shards of one node that handle the most messages.
+// Busiest lists the entities and shards of one node that handle the most messages, and the entities
+// for which the most messages wait.
 type Busiest struct {
 	Node     string `json:"node"`
 	Entities []Load `json:"entities"`
 	Shards   []Load `json:"shards"`
+	// Backlogs is missing in the response of a node of 0.10.
+	Backlogs []Load `json:"backlogs"`
 }
 
 // Load holds the message rate and the backlog of an entity or a shard.
