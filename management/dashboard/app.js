@@ -1,12 +1,19 @@
-// The dashboard's entry point. It selects the page, refreshes it, and draws the navigation bar.
+// The dashboard's entry point. It selects the page, refreshes it, and notices when its data is old.
 //
 // A page module exports title, every (the refresh interval in seconds), load and view. load fetches
 // the data from the node, and view turns it into elements. A page may also export drawn, which is
-// called once those elements are in the document. A hidden tab sends no requests.
+// called once those elements are in the document, and failed, which replaces view if load throws.
+// A hidden tab sends no requests.
+//
+// A page lets load throw whenever it doesn't know the answer. The last data then stays, but loses its
+// colours, and the bar says from when it is.
 
-import { Refused, follow, get, token } from "./api.js";
-import { h, mark, patch, svg } from "./dom.js";
-import { address, shortener } from "./format.js";
+import { Refused, follow, token } from "./api.js";
+import { drawBar, showPlace } from "./bar.js";
+import { isGone, learnServers, loadCluster } from "./cluster.js";
+import { h, patch } from "./dom.js";
+import { sentence } from "./format.js";
+import { route } from "./route.js";
 import * as actors from "./pages/actors.js";
 import * as busiest from "./pages/busiest.js";
 import * as data from "./pages/data.js";
@@ -24,42 +31,42 @@ import * as services from "./pages/services.js";
 import * as shards from "./pages/shards.js";
 import * as signin from "./pages/signin.js";
 import * as timeline from "./pages/timeline.js";
+import { noData } from "./pages/parts.js";
 
 const pages = { overview, busiest, shards, entity, actors, timeline, network, log, letters, services, data, journal, projections, outboxes, sagas, runtime };
-const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 
-let cluster = null; // cluster membership, as returned by describe
-let live = false; // whether the event stream is connected
-let reason = ""; // why the user has to sign in
+// oldAfter is the age, in ms, at which data is old even if no request has failed yet. No page's interval
+// exceeds 5 s, which leaves time for a slow answer.
+const oldAfter = 8500;
+const retryAfter = 1; // seconds until a failed refresh is repeated
+
+let cluster = null; // cluster membership, as returned by loadCluster
+let isLive = false; // whether the event stream is connected
+let shown = null; // the URL fragment and the time of the data that the page shows, as { hash, at }
+let trouble = null; // why the last refresh has failed, as { cause, isNodeLost }
+let visit = { began: Date.now() }; // state that the page keeps until its URL changes, such as an error
 let looking = new AbortController(); // aborted at the next refresh, or when the page is left or hidden
 let staying = new AbortController(); // aborted when the page is left or hidden, or its URL changes
+let listening = new AbortController(); // aborted when the tab is hidden, or the user signs out
+let isLoading = false;
+let isDue = false; // whether another refresh was requested during the current one
 let timer = 0;
 
-// route parses the URL fragment, such as #actors?node=10.0.0.1:2551, into a page name and a query.
-function route() {
-	const [name, query] = location.hash.slice(1).split("?");
-	return { name: pages[name] ? name : "overview", query: Object.fromEntries(new URLSearchParams(query)) };
+const pageName = () => (Object.hasOwn(pages, route().name) ? route().name : "overview");
+
+// outdated returns why the page isn't current, or null if it is.
+function outdated() {
+	if (trouble) return { ...trouble, since: shown?.at };
+	if (Date.now() - (shown?.at ?? visit.began) < oldAfter) return null;
+	return { since: shown?.at, cause: "The node hasn't answered yet. It, or a member that it asks, may be frozen or overloaded.", isNodeLost: true };
 }
 
-// go merges change into the current page's query. Undefined and empty values remove a parameter.
-function go(change) {
-	const { name, query } = route();
-	const next = Object.entries({ ...query, ...change }).filter(([, v]) => v !== undefined && v !== "");
-	location.hash = name + (next.length ? "?" + new URLSearchParams(next) : "");
-}
+const frame = () => drawBar({ pages, name: pageName(), cluster, isLive, outdated: outdated(), signOut });
 
-// describe converts the response of /cluster/members to the cluster object that the pages use.
-function describe(body) {
-	const members = body.members.map((m) => ({ ...m, address: address(m.node) }));
-	const nodes = [...new Set([...members.map((m) => m.address), address(body.selfNode)])]; // this node may not be a member
-	const unreachable = new Map(body.unreachable.map((u) => [address(u.node), u.observedBy.map(address)]));
-	return {
-		name: body.selfNode.match(/([^/]*)@/)[1],
-		self: address(body.selfNode), leader: address(body.leader ?? ""), oldest: address(body.oldest ?? ""),
-		oldestPerRole: Object.fromEntries(Object.entries(body.oldestPerRole).map(([role, node]) => [role, address(node)])),
-		members, nodes, unreachable, short: shortener(nodes),
-	};
+function draw(page, context, elements) {
+	patch(main, elements);
+	page.drawn?.(main, context);
 }
 
 // look refreshes the page, and schedules the next refresh.
@@ -67,125 +74,109 @@ async function look() {
 	clearTimeout(timer);
 	looking.abort();
 	looking = new AbortController();
+	[isLoading, isDue] = [true, false];
 	const { signal } = looking;
-	const { name, query } = route();
-	const page = token.get() ? pages[name] : signin;
-	const context = { query, signal, staying: staying.signal, go, look, soon, signIn, reason };
+	const page = token.get() ? pages[pageName()] : signin;
+	const context = { query: route().query, signal, staying: staying.signal, visit, look, soon, signIn };
 	let again = page.every;
 	try {
-		if (page !== signin) context.cluster = cluster = describe(await get("cluster/members", {}, signal));
+		if (page !== signin) {
+			context.cluster = cluster = await loadCluster(signal);
+			learnServers(cluster, soon, listening.signal);
+		}
 		const data = await page.load(context);
 		if (signal.aborted) return;
 		if (data.first) again = 1; // rates need two samples
-		frame(name);
-		main.querySelector(":scope > .trouble")?.remove();
-		patch(main, page.view(data, context));
-		page.drawn?.(main);
+		draw(page, context, page.view(data, context));
+		[shown, trouble] = [{ hash: location.hash, at: Date.now() }, null];
 	} catch (error) {
 		if (signal.aborted) return;
 		if (error.status === 401) return signOut("That isn't the token of this node.");
-		if (error.status === 403 || error.status === 421) return signOut(error.message);
-		frame(name);
-		const notice = main.querySelector(":scope > .trouble") ?? h("p", { class: "notice trouble", role: "status" });
-		if (notice.textContent !== error.message) notice.textContent = error.message;
-		if (!notice.parentNode) main.prepend(notice);
-		if (!(error instanceof Refused)) console.error(error); // a bug in the page's code
+		// If the very first request is refused, the token may be the cause, for example by its length.
+		if ([403, 421].includes(error.status) || (!cluster && page !== signin && error.status >= 400 && error.status < 500)) return signOut(sentence(error.message));
+		fail(page, context, error);
+		again = retryAfter;
 	}
-	timer = setTimeout(look, again * 1000);
+	isLoading = false;
+	frame();
+	timer = setTimeout(look, isDue ? 100 : again * 1000);
 }
 
-// soon schedules a refresh in 100 ms, so that a burst of events causes only one refresh.
-let due = 0;
+// fail records that a refresh has failed. The old data stays only if it answers the current URL, and
+// if its node may still return.
+function fail(page, context, error) {
+	if (!(error instanceof Refused)) console.error(error); // a bug in the page's code
+	const { node } = context.query, isRemoved = Boolean(node && context.cluster && isGone(cluster, node));
+	trouble = { cause: isRemoved ? `${node} is no member of the cluster.` : sentence(error.message), isNodeLost: !context.cluster || error.status === 0 };
+	if (isRemoved || shown?.hash !== location.hash) shown = null;
+	if (page.failed) draw(page, context, page.failed(context));
+	else if (!shown) patch(main, noData(page.title, { ...context, cluster }));
+}
+
+// soon requests a refresh in 100 ms, so that a burst of events causes only one. It lets a refresh in
+// progress finish, or frequent events would keep a slow page from ever being drawn.
 function soon() {
-	due ||= setTimeout(() => {
-		due = 0;
-		look();
-	}, 100);
+	if (isDue || document.hidden) return;
+	isDue = true;
+	if (isLoading) return;
+	clearTimeout(timer);
+	timer = setTimeout(look, 100);
 }
 
-function signIn(value) {
-	token.set(value);
-	reason = "";
-	listen();
-	look();
-}
-
-function signOut(why = "") {
-	token.forget();
-	leave();
-	reason = why;
-	cluster = null;
-	listening.abort();
-	look();
-}
-
-let listening = new AbortController();
 function listen() {
 	listening.abort();
 	listening = new AbortController();
+	isLive = false;
 	if (!token.get() || document.hidden) return;
-	const { signal } = listening;
-	const change = (now) => {
-		if (signal.aborted || live === now) return;
-		live = now;
-		frame(route().name);
+	const changed = (error) => {
+		if (isLive && error) soon(); // finds out at once whether the node is lost
+		isLive = !error;
+		frame();
 	};
-	follow("cluster/domain-events", {}, soon, change, signal);
+	follow("cluster/domain-events", {}, soon, changed, listening.signal);
 }
 
-const themes = { auto: "as the system", light: "light", dark: "dark" };
-const theme = () => localStorage.getItem("troupe-theme") ?? "auto";
-
-function dress() {
-	document.documentElement.dataset.theme = theme();
-}
-
-function nextTheme() {
-	const names = Object.keys(themes);
-	localStorage.setItem("troupe-theme", names[(names.indexOf(theme()) + 1) % names.length]);
-	dress();
-	frame(route().name);
-}
-
-const moon = () => svg("svg", { viewBox: "0 0 16 16", "aria-hidden": "true", class: "icon" },
-	svg("circle", { cx: 8, cy: 8, r: 6, class: "stroke" }), svg("path", { d: "M8 2a6 6 0 0 1 0 12z" }));
-
-// frame updates the document title and the navigation bar for the page with the given name.
-function frame(name) {
-	const titled = cluster ? `${pages[name].title} · ${cluster.name}` : "Troupe";
-	if (document.title !== titled) document.title = titled;
-	patch(bar,
-		h("a", { class: "brand", href: "#overview" }, h("img", { src: "icon.svg", alt: "" }), h("span", {}, cluster?.name ?? "Troupe")),
-		cluster && h("nav", { "aria-label": "Pages" }, Object.entries(pages).map(([key, page]) =>
-			h("a", { href: "#" + key, "aria-current": key === name ? "page" : undefined }, page.title))),
-		h("div", { class: "tools" },
-			cluster && h("span", { class: "live", role: "status" }, mark(live ? "good" : "gone"), live ? "Live" : "Connecting"),
-			h("button", { type: "button", class: "quiet", onclick: nextTheme, "aria-label": `Colours: ${themes[theme()]}`, title: `Colours: ${themes[theme()]}` }, moon()),
-			cluster && h("button", { type: "button", class: "quiet", onclick: () => signOut() }, "Sign out")));
-}
-
-// showPlace scrolls the navigation bar, which is a single line on a phone, to the current page's
-// link. It avoids scrollIntoView, which would also scroll the page when a phone hides its address
-// bar.
-function showPlace() {
-	const here = bar.querySelector("[aria-current]"), names = here?.parentNode;
-	if (names) names.scrollLeft = here.offsetLeft - names.offsetLeft - (names.clientWidth - here.offsetWidth) / 2;
-}
-
-let shown = route().name;
+// leave ends the page's work in the background.
 function leave() {
 	staying.abort();
 	staying = new AbortController();
 }
 
-addEventListener("hashchange", () => {
+// beginVisit discards what the page has kept for the previous URL or the previous user.
+function beginVisit(refusal) {
 	leave();
-	if (route().name !== shown) {
-		shown = route().name;
+	visit = { began: Date.now(), refusal };
+}
+
+function signIn(value) {
+	token.set(value);
+	beginVisit();
+	shown = null;
+	listen();
+	look();
+}
+
+function signOut(why) {
+	token.forget();
+	beginVisit(why);
+	if (cluster) patch(main); // the cluster's data mustn't stay while the sign-in page loads
+	[cluster, shown, trouble] = [null, null, null];
+	listen();
+	frame();
+	look();
+}
+
+let lastName = pageName();
+
+addEventListener("hashchange", () => {
+	beginVisit();
+	if (pageName() !== lastName) {
+		lastName = pageName();
+		shown = null;
+		if (!trouble?.isNodeLost) trouble = null;
 		patch(main, h("p", { class: "soft", role: "status" }, "Loading"));
 		scrollTo(0, 0);
-		frame(shown);
-		showPlace();
+		frame();
 	}
 	look();
 });
@@ -194,16 +185,22 @@ addEventListener("resize", () => {
 	soon();
 });
 document.addEventListener("visibilitychange", () => {
-	if (document.hidden) {
-		clearTimeout(timer);
-		looking.abort();
-		listening.abort();
-		leave();
-	} else {
-		listen();
-		look();
+	listen();
+	if (!document.hidden) {
+		frame();
+		return look();
 	}
+	clearTimeout(timer);
+	looking.abort();
+	leave();
 });
-dress();
+// The link's own target would replace the URL fragment, which selects the page.
+document.querySelector(".skip").onclick = (event) => {
+	event.preventDefault();
+	main.focus({ preventScroll: true });
+	scrollTo(0, 0);
+};
+setInterval(frame, 500); // data also becomes old while nothing happens
+frame();
 listen();
 look();

@@ -1,7 +1,7 @@
 // The differences between two JSON values.
 
 // isContainer reports whether value is a JSON object or array. It excludes the raw JSON objects that
-// getExact uses for 64-bit integers.
+// api.js uses for 64-bit integers.
 const isContainer = (value) => typeof value === "object" && value !== null && !JSON.isRawJSON?.(value);
 const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 

@@ -2,6 +2,7 @@
 // applies only the differences, which preserves focus, selection, scrolling and transitions.
 
 const handlers = ["onclick", "onchange", "onsubmit", "oninput"];
+const fields = ["INPUT", "SELECT"];
 
 function make(element, props, children) {
 	for (const [name, value] of Object.entries(props ?? {})) {
@@ -11,37 +12,41 @@ function make(element, props, children) {
 		else element.setAttribute(name, value === true ? "" : value);
 	}
 	element.append(...flat(children));
+	if (fields.includes(element.nodeName)) element.intended = element.value;
 	return element;
 }
 
-const flat = (children) => children.flat(Infinity).filter((c) => c !== undefined && c !== null && c !== false);
+// flat returns the nodes among children, which may be nested in arrays. Each node records its
+// position. A child that is false or null counts too, so the positions of the other children don't
+// change when a notice appears or disappears.
+const flat = (children, above = "") => children.flatMap((child, i) => {
+	if (child === undefined || child === null || child === false) return [];
+	if (Array.isArray(child)) return flat(child, `${above}${i}.`);
+	return Object.assign(child instanceof Node ? child : document.createTextNode(child), { position: above + i });
+});
 
 // h creates an HTML element. If props has a key, patch uses it to match the element across refreshes,
-// even when its siblings change.
+// even when its position changes.
 export const h = (tag, props, ...children) => make(document.createElement(tag), props, children);
 
 // svg creates an SVG element.
 export const svg = (tag, props, ...children) => make(document.createElementNS("http://www.w3.org/2000/svg", tag), props, children);
 
 // patch updates parent's children to match the given children, reusing existing nodes where possible.
-export function patch(parent, ...children) {
-	const keyed = new Map();
-	for (const child of parent.childNodes) if (child.key !== undefined) keyed.set(child.key, child);
+export const patch = (parent, ...children) => reconcile(parent, flat(children));
+
+const identity = (node) => `${node.nodeName} ${node.key === undefined ? `at ${node.position}` : `key ${node.key}`}`;
+
+function reconcile(parent, wanted) {
+	const existing = Map.groupBy(parent.childNodes, identity);
+	const pairs = wanted.map((next) => [existing.get(identity(next))?.shift(), next]);
+	// Removals come first, so that the remaining nodes needn't move, which would cost them the focus.
+	for (const unused of [...existing.values()].flat()) unused.remove();
 	let at = parent.firstChild;
-	for (const next of flat(children).map((c) => (c instanceof Node ? c : document.createTextNode(c)))) {
-		const old = next.key !== undefined ? keyed.get(next.key) : at?.key === undefined ? at : null;
-		if (!old || old.nodeName !== next.nodeName) {
-			parent.insertBefore(next, at);
-			continue;
-		}
-		if (old === at) at = at.nextSibling;
-		else parent.insertBefore(old, at);
-		update(old, next);
-	}
-	while (at) {
-		const rest = at.nextSibling;
-		at.remove();
-		at = rest;
+	for (const [old, next] of pairs) {
+		if (old && old === at) at = at.nextSibling;
+		else parent.insertBefore(old ?? next, at);
+		if (old) update(old, next);
 	}
 }
 
@@ -54,8 +59,16 @@ function update(old, next) {
 	if (old.style.cssText !== next.style.cssText) old.style.cssText = next.style.cssText;
 	for (const { name } of [...old.attributes]) if (name !== "style" && !next.hasAttribute(name)) old.removeAttribute(name);
 	for (const { name, value } of next.attributes) if (name !== "style" && old.getAttribute(name) !== value) old.setAttribute(name, value);
-	patch(old, ...next.childNodes);
-	if (old.nodeName === "SELECT" && old !== document.activeElement) old.value = next.value;
+	reconcile(old, [...next.childNodes]);
+	if (fields.includes(old.nodeName)) updateValue(old, next.intended);
+}
+
+// updateValue keeps what the user has entered in a field, unless the view now intends another value,
+// as after Back. A selector that acts at once holds no such input, except while it is in use.
+function updateValue(field, intended) {
+	const isStale = field.intended !== intended || (field.onchange && field !== document.activeElement);
+	if (isStale && field.value !== intended) field.value = intended;
+	field.intended = intended;
 }
 
 // table creates a table. Each column has a head, a function cell that renders a row's value, and
@@ -91,3 +104,6 @@ export function line(values) {
 	return svg("svg", { class: "line", viewBox: "0 0 100 24", preserveAspectRatio: "none", "aria-hidden": "true" },
 		svg("path", { class: "area", d: `M0,24L${points.join("L")}L100,24z` }), svg("polyline", { points: points.join(" ") }));
 }
+
+// stated renders a status icon with its text.
+export const stated = (kind, ...text) => h("span", { class: "state" }, mark(kind), h("span", {}, text));

@@ -16,9 +16,22 @@ export function bytes(n) {
 
 export const plural = (n, one, many = one + "s") => `${count(n)} ${n === 1 ? one : many}`;
 
+// capitalised makes the first letter of text a capital.
+export const capitalised = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+// sentence turns the text of an error into a sentence. It doesn't change a leading name, such as a host.
+export const sentence = (text) => (/^[a-z']+ /.test(text) ? capitalised(text) : text) + (/[.?!]$/.test(text) ? "" : ".");
+
+// visibly returns an id, in quotes if it has spaces at an end or characters that can't be seen.
+export const visibly = (id) => (/^\s|\s$|\s\s|\p{Cc}/u.test(id) ? JSON.stringify(id) : id);
+
 export const seconds = (s) => (s < 1 ? `${Math.round(s * 1000)} ms` : s < 120 ? `${s.toFixed(1)} s` : `${Math.round(s / 60)} min`);
 
-export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
+// clock formats a time of day. It adds the date unless that is today, so that an old entry can't pass for a new one.
+export function clock(time) {
+	const at = new Date(time), isToday = at.toDateString() === new Date().toDateString();
+	return (isToday ? "" : at.toLocaleDateString("en-GB", { day: "numeric", month: "short" }) + ", ") + at.toLocaleTimeString("en-GB");
+}
 
 export const day = (time) => new Date(time).toLocaleDateString("en-GB", { weekday: "long", day: "numeric", month: "long", year: "numeric" });
 
@@ -53,12 +66,14 @@ export function ranges(numbers) {
 // latency formats a short duration, given in seconds.
 export const latency = (s) => (s === undefined ? "–" : s === Infinity ? "over 5 s" : s < 1e-3 ? `${+(s * 1e6).toFixed(0)} µs` : s < 1 ? `${+(s * 1e3).toFixed(1)} ms` : `${+s.toFixed(1)} s`);
 
-// unescaped percent-decodes an actor's name. It returns the name unchanged if the result wouldn't be
-// valid UTF-8.
+// unescaped percent-decodes an actor's name. It returns null if the result wouldn't be valid UTF-8.
 export function unescaped(name) {
 	try {
 		return decodeURIComponent(name);
 	} catch {
-		return name;
+		return null;
 	}
 }
+
+// readable decodes the names in an actor's path or ref, and removes a ref's scheme and system.
+export const readable = (ref) => ref.replace(/^\w+:\/\/(?:[^@/]*@|[^/]*)/, "").split("/").map((name) => visibly(unescaped(name) ?? name)).join("/");

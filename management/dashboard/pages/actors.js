@@ -1,10 +1,11 @@
 // The page that lists one node's actors, as a tree or sorted by a statistic, and inspects one of
 // them.
 
-import { get } from "../api.js";
-import { h, mark, table } from "../dom.js";
-import { count, plural, rate, seconds, unescaped } from "../format.js";
-import { entityHref, entityOf, nodePicker } from "./parts.js";
+import { get, unless } from "../api.js";
+import { h, mark, stated, table } from "../dom.js";
+import { count, plural, rate, readable, seconds } from "../format.js";
+import { go } from "../route.js";
+import { entityHref, entityOf, nodePicker, rowLink } from "./parts.js";
 
 export const title = "Actors";
 export const every = 3;
@@ -13,7 +14,7 @@ export const every = 3;
 const orders = {
 	"": ["Tree", "There are no actors."],
 	waiting: ["Furthest behind", "No message is waiting."],
-	oldest: ["Oldest message", "No message is waiting, or the program doesn't set actor.Config.MessageAges."],
+	oldest: ["Oldest message", "No message is waiting, or the node doesn't record their ages, which needs the setting system.messageAges (TROUPE_SYSTEM_MESSAGE_AGES=true)."],
 	processed: ["Most messages", "No actor has handled a message."],
 	restarts: ["Most restarts", "No actor was restarted."],
 };
@@ -33,8 +34,6 @@ function reveal(path = "") {
 	for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) if (!open.has(path.slice(0, at))) open.set(path.slice(0, at), step);
 }
 
-const pathOf = (path) => path.split("/").map(encodeURIComponent).join("/");
-
 export async function load({ cluster, query, signal }) {
 	const at = { node: query.node ?? cluster.self };
 	if (node !== at.node) [node, open, handled, seen, shown] = [at.node, new Map([["/user", step]]), new Map(), 0, undefined];
@@ -47,14 +46,7 @@ export async function load({ cluster, query, signal }) {
 }
 
 // inspect fetches the details of the actor at path, or the reason why they are unavailable.
-async function inspect(path, at, signal) {
-	try {
-		return await get("api/v1/actors" + pathOf(path), at, signal);
-	} catch (error) {
-		if (signal.aborted) throw error;
-		return { error: error.message };
-	}
-}
+const inspect = (path, at, signal) => get("api/v1/actors/" + encodeURIComponent(path.slice(1)), at, signal).catch(unless([404, 504], (error) => ({ error: error.message })));
 
 // tree fetches the visible part of the actor tree, with one request for each expanded actor.
 async function tree(at, signal) {
@@ -100,9 +92,8 @@ const work = (row) => row.busy && row.waiting > 0 && h("span", { class: "tag" },
 
 // name renders the first cell of a row: the actor's name in the tree, or its full path in a sorted
 // list.
-function name(row, { query, go, look }) {
-	const label = query.sort ? row.path : unescaped(row.path.slice(row.path.lastIndexOf("/") + 1));
-	const link = h("a", { href: "#", onclick: (e) => { e.preventDefault(); go({ path: row.path }); }, "aria-current": row.path === query.path ? "true" : undefined }, h("code", {}, label));
+function name(row, { query, look }) {
+	const link = rowLink(readable(query.sort ? row.path : row.path.slice(row.path.lastIndexOf("/") + 1)), { path: row.path }, row.path === query.path);
 	if (query.sort) return [link, work(row)];
 	if (row.missing) {
 		const more = () => { open.set(row.parent, open.get(row.parent) + step); look(); };
@@ -110,7 +101,7 @@ function name(row, { query, go, look }) {
 			open.get(row.parent) + 1 < stepMax ? h("button", { type: "button", class: "quiet", onclick: more }, `${count(row.missing)} more`) : h("span", { class: "soft" }, `${count(row.missing)} more: look at those that stand out`));
 	}
 	return h("span", { class: "branch", style: { "--depth": row.depth } },
-		row.children ? h("button", { type: "button", class: "twig", onclick: () => toggle(row.path, look), "aria-expanded": String(row.open), "aria-label": `Children of ${row.path}` }, row.open ? "−" : "+") : h("span", { class: "twig" }),
+		row.children ? h("button", { type: "button", class: "twig", onclick: () => toggle(row.path, look), "aria-expanded": String(row.open), "aria-label": `Children of ${readable(row.path)}` }, row.open ? "−" : "+") : h("span", { class: "twig" }),
 		link, row.children > 0 && h("span", { class: "soft" }, count(row.children)), work(row));
 }
 
@@ -127,23 +118,23 @@ function list(data, context) {
 	], data.rows.map((row) => ({ ...row, key: row.path, class: row.path === context.query.path ? "chosen" : undefined })), orders[context.query.sort ?? ""][1], "plain");
 }
 
-function detail(actor, { query, go }) {
+function detail(actor, { query }) {
 	const pair = (name, value) => [h("dt", {}, name), h("dd", {}, value)];
 	const entity = entityOf(query.path);
 	return h("aside", { class: "card", "aria-label": "One actor" },
-		h("div", { class: "head" }, h("h2", {}, h("code", {}, query.path)), h("button", { type: "button", class: "quiet", onclick: () => go({ path: undefined }) }, "Close")),
+		h("div", { class: "head" }, h("h2", {}, h("code", {}, readable(query.path))), h("button", { type: "button", class: "quiet", onclick: () => go({ path: undefined }) }, "Close")),
 		entity && h("a", { href: entityHref(entity) }, "Show the entity, with its stored state"),
-		actor.error ? h("p", { class: "state" }, mark("warn"), h("span", {}, actor.error)) : [
+		actor.error ? h("p", {}, stated("warn", actor.error)) : [
 			h("dl", { class: "pairs" }, pair("Type", h("code", {}, actor.type || "restarting")), pair("Waiting", count(actor.waiting)), actor.oldestSeconds > 0 && pair("Oldest", seconds(actor.oldestSeconds)), pair("Handled", count(actor.processed)),
 				pair("Restarts", count(actor.restarts)), pair("Stashed", count(actor.stashed)), pair("Timers", count(actor.timers)), pair("Watches", count(actor.watching)), pair("Watched by", count(actor.watchers))),
-			actor.stateError && h("p", { class: "state" }, mark("warn"), h("span", {}, actor.stateError)),
+			actor.stateError && h("p", {}, stated("warn", actor.stateError)),
 			actor.state !== undefined ? h("pre", { tabindex: "0", "aria-label": "State" }, JSON.stringify(actor.state, null, 2))
 				: h("p", { class: "soft" }, "Its state shows here if it has a method ", h("code", {}, "Inspect"), "."),
 		]);
 }
 
 export function view(data, context) {
-	const { query, go } = context;
+	const { query } = context;
 	return [
 		h("div", { class: "head" }, h("h1", {}, "Actors"), nodePicker(context),
 			h("label", {}, "Show ", h("select", { onchange: (e) => go({ sort: e.target.value }) }, Object.entries(orders).map(([value, [text]]) => h("option", { value, selected: value === (query.sort ?? "") }, text)))),

@@ -1,38 +1,40 @@
-// The page that shows the busiest entities and shards, and recent slow turns.
+// The page that shows the busiest entities and shards, the longest backlogs, and recent slow turns.
 
-import { get } from "../api.js";
+import { getFromEach } from "../api.js";
 import { h, table } from "../dom.js";
-import { clock, count, rate } from "../format.js";
-import { entityHref, entityLink, place } from "./parts.js";
+import { clock, count, rate, readable } from "../format.js";
+import { entityLink, leftOut, missing, none, refLink } from "./parts.js";
 
 export const title = "Busiest";
-export const every = 4; // seconds between refreshes; the measurement takes another second
+export const every = 3; // seconds between refreshes; the measurement takes another second
 
-const nodesMax = 24;
 const rowsMax = 10;
 const opened = new Set(); // keys of the slow turns whose stacks are shown
 
-export async function load({ cluster, signal }) {
-	const errors = new Map();
-	// ask queries up to nodesMax nodes and returns their responses. It records failures in errors.
-	const ask = async (path) => (await Promise.all(cluster.nodes.slice(0, nodesMax).map((node) => get(path, { node }, signal).then((body) => ({ ...body, node }), (error) => {
-		if (signal.aborted || error.status === 401) throw error;
-		errors.set(node, error.message);
-	})))).filter(Boolean);
-	const [loads, turns] = await Promise.all([ask("api/v1/busiest"), ask("api/v1/slow-turns")]);
-	const merged = (answers, name) => answers.flatMap((a) => a[name].map((row) => ({ ...row, node: a.node })));
-	const busiest = (name) => merged(loads, name).sort((a, b) => b.perSecond + b.waiting - a.perSecond - a.waiting).slice(0, rowsMax);
-	return { errors, entities: busiest("entities"), shards: busiest("shards"), turns: merged(turns, "slowTurns").sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, rowsMax) };
+export async function load(context) {
+	const [loads, turns] = await Promise.all([getFromEach("api/v1/busiest", {}, context), getFromEach("api/v1/slow-turns", {}, context)]);
+	// top merges the rows that pick finds in the nodes' answers, and returns those with the highest rank.
+	const top = ({ answers }, pick, rank) => answers.flatMap((a) => pick(a).map((row) => ({ ...row, node: a.node }))).sort((a, b) => rank(b) - rank(a)).slice(0, rowsMax);
+	const work = (l) => l.perSecond + l.waiting;
+	return {
+		unasked: [...new Map([...turns.unasked, ...loads.unasked].map((u) => [u.node, u])).values()],
+		entities: top(loads, (a) => a.entities, work),
+		shards: top(loads, (a) => a.shards, work),
+		backlogs: top(loads, (a) => a.backlogs ?? a.entities.filter((l) => l.waiting > 0), (l) => l.waiting), // a node of 0.10 doesn't rank by backlog
+		turns: top(turns, (a) => a.slowTurns, (t) => Date.parse(t.time)),
+	};
 }
 
-function loads(name, first, rows, cluster) {
+const entity = { head: "Entity", class: "first id", cell: (l) => entityLink(l.path, readable(l.path.slice(l.path.lastIndexOf("/") + 1))) };
+
+function loads(name, first, rows, empty, cluster) {
 	return h("section", {}, h("h2", {}, name), table(name, [
 		first,
 		{ head: "Type", cell: (l) => l.type },
 		{ head: "Node", cell: (l) => h("code", {}, cluster.short(l.node)) },
 		{ head: "Handled/s", class: "n", cell: (l) => rate(l.perSecond) },
 		{ head: "Waiting", class: "n", cell: (l) => count(l.waiting) },
-	], rows, "No entity has handled a message in the last second."));
+	], rows, empty));
 }
 
 function turn(t, { look }) {
@@ -42,23 +44,25 @@ function turn(t, { look }) {
 		look();
 	};
 	return h("li", { key }, h("time", { datetime: t.time }, clock(t.time)), h("div", { class: "said" },
-		entityLink(t.actor, place(t.actor)), h("span", { class: "soft" }, `noticed after ${t.for.replace(/(\.\d)\d+/, "$1")}`),
+		refLink(t.actor), t.message && h("span", {}, "handling ", h("code", {}, t.message)), h("span", { class: "soft" }, `noticed after ${t.for.replace(/(\.\d)\d+/, "$1")}`),
 		t.stack && h("button", { type: "button", class: "link", onclick: toggle, "aria-expanded": String(opened.has(key)) }, "Stack"),
 		t.stack && opened.has(key) && h("pre", { tabindex: "0", "aria-label": "Stack" }, t.stack)));
 }
 
 let revealed; // key of the latest slow turn whose stack was expanded automatically
 
-export function view({ errors, entities, shards, turns }, context) {
+export function view({ unasked, entities, shards, backlogs, turns }, context) {
 	const { cluster } = context, latest = turns.find((t) => t.stack);
 	if (latest && revealed !== latest.time + latest.actor) opened.add((revealed = latest.time + latest.actor));
+	const idle = none("No entity has handled a message in the last second.", unasked);
 	return [
 		h("h1", {}, "Busiest"),
-		[...errors].map(([node, text]) => h("p", { class: "notice", key: node }, h("code", {}, node), " is missing: ", text)),
+		missing(unasked), leftOut(context),
 		h("div", { class: "pair" },
-			loads("Entities", { head: "Entity", class: "first id", cell: (l) => h("a", { href: entityHref(l) }, h("code", {}, l.id)) }, entities, cluster),
-			loads("Shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, cluster)),
+			loads("Entities", entity, entities, idle, cluster),
+			loads("Shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, idle, cluster)),
+		loads("Most messages waiting", entity, backlogs, none("No message waits for an entity.", unasked), cluster),
 		h("section", {}, h("h2", {}, "Slow turns"),
-			turns.length ? h("ol", { class: "events turns" }, turns.map((t) => turn(t, context))) : h("p", { class: "soft" }, "No handler has taken too long for a message.")),
+			turns.length ? h("ol", { class: "events turns" }, turns.map((t) => turn(t, context))) : h("p", { class: "soft" }, none("No handler has taken too long for a message.", unasked))),
 	];
 }

@@ -1,57 +1,79 @@
-// Messages that were not delivered, and why.
+// The page that shows the messages that were not delivered, why, and what to do.
 
-import { get } from "../api.js";
-import { h, table } from "../dom.js";
+import { get, getFromEach } from "../api.js";
+import { isGone } from "../cluster.js";
+import { h, mark, table } from "../dom.js";
 import { clock, count } from "../format.js";
-import { entityLink, nodePicker, place } from "./parts.js";
+import { leftOut, missing, nodePicker, none, refLink } from "./parts.js";
 
 export const title = "Dead letters";
 export const every = 1;
 
-const nodesMax = 24;
+const rowsMax = 200;
+let explained; // the explanation of each reason, by its name
 
-export async function load({ cluster, query, signal }) {
-	const nodes = query.node ? [query.node] : cluster.nodes.slice(0, nodesMax);
-	const silent = [];
-	const answers = await Promise.all(nodes.map((node) => get("api/v1/dead-letters", { node, limit: query.node ? 1000 : 200 }, signal).catch((error) => {
-		if (signal.aborted) throw error;
-		silent.push(node);
-		return { counts: {}, letters: [], skipped: 0 };
-	})));
-	const counts = {};
-	for (const a of answers) for (const [reason, n] of Object.entries(a.counts)) counts[reason] = (counts[reason] ?? 0) + n;
-	const letters = answers.flatMap((a, i) => a.letters.map((l) => ({ ...l, node: nodes[i] })));
-	return { counts, silent, groups: group(letters), skipped: answers.reduce((sum, a) => sum + a.skipped, 0) };
+export async function load(context) {
+	explained ??= new Map((await get("api/v1/dead-letter-reasons", {}, context.signal)).reasons.map((r) => [r.name, r]));
+	const { answers, unasked } = await getFromEach("api/v1/dead-letters", { limit: context.query.node ? 1000 : 200 }, context);
+	const counts = new Map();
+	for (const a of answers) for (const [reason, n] of Object.entries(a.counts)) counts.set(reason, (counts.get(reason) ?? 0) + n);
+	return {
+		unasked,
+		reasons: [...counts].map(([key, total]) => ({ ...explained.get(key), key, total })).sort((a, b) => b.total - a.total),
+		groups: group(answers.flatMap((a) => a.letters.map((l) => ({ ...l, node: a.node, ...otherEnd(l, a.node) })))),
+	};
 }
 
-// group merges dead letters with the same message type, recipient, reason and node into one row.
+// otherEnd returns the other node that a dead letter involves, if node, which has recorded it, was
+// sending to that node or receiving from it.
+function otherEnd({ to, from = "" }, node) {
+	const [receiver, sender] = [to, from].map((ref) => ref.match(/^\w+:\/\/[^@/]*@([^/]+)/)?.[1] ?? node);
+	return receiver !== node ? { other: receiver, isOutgoing: true } : sender !== node ? { other: sender } : {};
+}
+
+// group merges dead letters with the same message type, recipient, reason and nodes into one row.
 // All asks with the same description count as one recipient, because their rows would look alike.
 function group(letters) {
 	const groups = new Map();
-	for (const l of letters.sort((a, b) => (a.time < b.time ? 1 : -1))) {
-		const key = [l.reason, l.message, l.toDescription ?? l.to, l.node].join(" ");
+	for (const l of letters.sort((a, b) => Date.parse(b.time) - Date.parse(a.time))) {
+		const key = [l.reason, l.message, l.toDescription ?? l.to, l.node, l.other].join(" ");
 		if (!groups.has(key)) groups.set(key, { ...l, key, times: 0 });
 		groups.get(key).times++;
 	}
-	return [...groups.values()].slice(0, 200);
+	return [...groups.values()].slice(0, rowsMax);
 }
 
-export function view({ counts, silent, groups, skipped }, context) {
-	const reasons = Object.entries(counts).sort(([, a], [, b]) => b - a);
+// where renders the nodes of a dead letter, and marks the other node if it has failed.
+function where({ node, other, isOutgoing }, cluster) {
+	const own = h("code", {}, cluster.short(node));
+	if (!other) return ["on ", own];
+	const failure = isGone(cluster, other) ? "removed" : cluster.unreachable.has(other) && "unreachable";
+	const far = [h("code", {}, failure ? other : cluster.short(other)), failure && h("span", { class: "tag" }, mark("warn"), " ", failure)];
+	return isOutgoing ? ["from ", own, " to ", far] : ["from ", far, " to ", own];
+}
+
+export function view({ reasons, groups, unasked }, context) {
+	const { cluster, query } = context;
+	const total = reasons.reduce((sum, r) => sum + r.total, 0), listed = groups.reduce((sum, g) => sum + g.times, 0);
 	return [
 		h("div", { class: "head" }, h("h1", {}, "Dead letters"), nodePicker(context, "All nodes")),
-		silent.length > 0 && h("p", { class: "notice" }, `${silent.join(", ")} ${silent.length === 1 ? "doesn't" : "don't"} answer.`),
-		reasons.length === 0 ? h("p", {}, "Every message has reached its actor.") : [
-			h("section", {}, h("h2", {}, "Since the start"), h("ul", { class: "reasons" }, reasons.map(([reason, n]) => h("li", { key: reason }, h("strong", {}, count(n)), " ", reason)))),
-			h("section", {}, h("h2", {}, "Latest"), table("Latest dead letters", [
-				{ head: "Last", cell: (l) => h("time", { datetime: l.time }, clock(l.time)) },
-				{ head: "Times", class: "n", cell: (l) => count(l.times) },
-				{ head: "Message", class: "first", cell: (l) => h("code", {}, l.message) },
-				{ head: "To", class: "long", cell: (l) => l.toDescription ?? entityLink(l.to, place(l.to)) },
-				{ head: "Reason", cell: (l) => l.reason },
-				{ head: "Lost on", cell: (l) => h("code", {}, context.cluster.short(l.node)) },
-			], groups, "Those of Troupe's own protocols are counted, but not listed."),
-			skipped > 0 && h("p", { class: "soft" }, `${count(skipped)} more aren't listed, because there were too many in one second.`)),
+		missing(unasked), leftOut(context),
+		total === 0 ? h("p", {}, none(`Until ${clock(Date.now())}, ${query.node ? "this node" : "the present members"} had counted no dead letter.`, unasked)) : [
+			h("section", {}, h("h2", {}, query.node ? "Since the node's start" : "Since the start of the present members"), table("Reasons", [
+				{ head: "Reason", class: "first", cell: (r) => [h("strong", {}, count(r.total)), " ", r.key] },
+				{ head: "Meaning", class: "long", cell: (r) => r.meaning ?? "Only a node of a newer release can explain it." },
+				{ head: "What to do", class: "long", cell: (r) => r.advice ?? "Open the dashboard of such a node." },
+			], reasons, "", "reasons")),
+			h("section", {}, h("h2", {}, "Latest"),
+				listed < total && h("p", { class: "soft" }, `This is a sample: ${count(listed)} of ${count(total)} dead letters. A node lists only its latest ones, at most 100 a second, and none of Troupe's own protocols.`),
+				groups.length > 0 && table("Latest dead letters", [
+					{ head: "Last", cell: (l) => h("time", { datetime: l.time }, clock(l.time)) },
+					{ head: "Times", class: "n", cell: (l) => count(l.times) },
+					{ head: "Message", class: "first", cell: (l) => h("code", {}, l.message) },
+					{ head: "To", class: "long", cell: (l) => l.toDescription ?? (l.to ? refLink(l.to) : "nobody") },
+					{ head: "Reason", cell: (l) => h("span", { title: explained.get(l.reason)?.meaning }, l.reason) },
+					{ head: "Lost", class: "long", cell: (l) => where(l, cluster) },
+				], groups)),
 		],
 	];
 }

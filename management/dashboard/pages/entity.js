@@ -1,13 +1,14 @@
 // The page that shows one entity's host, state and event history.
 
-import { getExact } from "../api.js";
+import { get } from "../api.js";
 import { changes } from "../changes.js";
-import { h, mark, table } from "../dom.js";
-import { count, moment, plural } from "../format.js";
-import { entityLink, entityOf } from "./parts.js";
+import { h, stated, table } from "../dom.js";
+import { count, moment, plural, visibly } from "../format.js";
+import { go, hrefOf } from "../route.js";
+import { entityLink, entityOf, entityPath } from "./parts.js";
 
 export const title = "Entity";
-export const every = 5;
+export const every = 4;
 
 const eventsMax = 25;
 const changesMax = 50;
@@ -16,7 +17,7 @@ const previewMax = 160; // length at which previews of values and events are tru
 export async function load({ query, signal }) {
 	const { type, id, at, before } = query;
 	if (!type || !id) return {};
-	const read = (parameters) => getExact("api/v1/entities/" + encodeURIComponent(`${type}/${id}`), { limit: eventsMax, ...parameters }, signal);
+	const read = (parameters) => get(entityPath(type, id), { limit: eventsMax, ...parameters }, signal);
 	try {
 		const entity = await read({ include: "all", at, before }), seq = Number(at);
 		if (!at) return { entity };
@@ -62,19 +63,16 @@ export function drawn(main) {
 }
 
 const preview = (text) => (text.length > previewMax ? text.slice(0, previewMax) + "…" : text);
-const stated = (kind, ...text) => h("span", { class: "state" }, mark(kind), h("span", {}, text));
 const warning = (text, kind = "warn") => text && h("p", {}, stated(kind, text));
 const soft = (...text) => h("p", { class: "soft" }, text);
 const time = (at) => at && h("time", { datetime: at }, moment(at));
 const json = (value, label) => h("pre", { tabindex: "0", "aria-label": label }, JSON.stringify(value, null, 2));
 
-let unreadable = ""; // last search input that wasn't a valid entity name
-
-function finder({ go, look }) {
+function finder({ look, visit }) {
 	const submit = (event) => {
 		event.preventDefault();
 		const input = event.target.elements.entity, found = entityOf(input.value);
-		unreadable = found ? "" : input.value;
+		visit.unreadable = found ? "" : input.value;
 		if (!found) return look();
 		input.value = "";
 		go({ ...found, at: undefined, before: undefined });
@@ -83,18 +81,18 @@ function finder({ go, look }) {
 	const label = "Type and id, such as trip 42, or a path";
 	return h("section", { key: "finder" },
 		h("form", { class: "row", onsubmit: submit }, h("input", { name: "entity", placeholder: label, "aria-label": label, autocomplete: "off", spellcheck: "false" }), h("button", {}, "Show")),
-		unreadable && h("p", { class: "notice", role: "alert" }, h("code", {}, unreadable), " names no entity. Enter its type and its id, or its path."));
+		visit.unreadable && h("p", { class: "notice", role: "alert" }, h("code", {}, visit.unreadable), " names no entity. Enter its type and its id, or its path."));
 }
 
 function host({ type, id, shard, host: { node, actor, error } }) {
 	const where = h("code", {}, node);
 	if (error) return stated("warn", node ? ["On ", where, ": "] : "The host is unknown: ", error);
 	if (!actor) return stated("gone", node ? [`Doesn't run. Its shard ${shard} is on `, where] : `Doesn't run, and its shard ${shard} has no host`);
-	const link = h("a", { href: "#actors?" + new URLSearchParams({ node, path: actor.path }), "aria-label": `The actor of ${type} ${id}` }, "Actor");
+	const link = h("a", { href: hrefOf("actors", { node, path: actor.path }), "aria-label": `The actor of ${type} ${id}` }, "Actor");
 	return stated("good", "Runs on ", where, ` in shard ${shard}, with ${plural(actor.waiting, "message")} waiting · `, link);
 }
 
-function stored({ seq, deleted, state, notes, error }, { query, go }) {
+function stored({ seq, deleted, state, notes, error }, { query }) {
 	return h("section", { "aria-label": "Stored state" },
 		h("div", { class: "head" }, h("h2", {}, query.at ? `State after event ${query.at}` : "Stored state"),
 			query.at ? h("button", { type: "button", class: "link", name: "latest", onclick: () => go({ at: undefined }) }, "Show the latest") : seq > 0 && h("span", { class: "soft" }, `after event ${seq}`)),
@@ -127,7 +125,7 @@ function inMemory(actor, { highest }) {
 		actor.stateNotes?.map((note) => warning(note)));
 }
 
-function event(e, { query, go }) {
+function event(e, { query }) {
 	const chosen = String(e.seq) === query.at, text = JSON.stringify(e.event) ?? "";
 	return h("li", { key: e.seq, class: chosen ? "chosen" : undefined },
 		h("button", { type: "button", name: `event-${e.seq}`, "aria-pressed": String(chosen), onclick: () => go({ at: chosen ? undefined : e.seq, before: query.before }) },
@@ -137,7 +135,7 @@ function event(e, { query, go }) {
 }
 
 function history({ events, highest, earlier, deleted, error }, context) {
-	const { query, go } = context;
+	const { query } = context;
 	return h("section", {},
 		h("div", { class: "head" }, h("h2", {}, "History"), events.length > 0 && soft("Select an event to see what it changed.")),
 		warning(error),
@@ -171,7 +169,7 @@ function stuck({ messages, notes }, own) {
 			{ head: "To", class: "id", cell: (m) => party(m.to) },
 			{ head: "Sent", cell: (m) => time(m.time) },
 			{ head: "Cause", class: "long", cell: (m) => (m.cause ? stated("bad", m.cause) : stated("moving", "the receiver is slow, or is catching up")) },
-		], messages, notes ? "None were found." : "No stuck messages."),
+		], messages, notes ? "Unknown: the search was incomplete, and found none." : "No stuck messages."),
 		notes?.map((note) => warning(note)));
 }
 
@@ -185,7 +183,7 @@ function isUnknown({ host, stored, history, reminders, stuck }) {
 function details({ entity, previous, page }, context) {
 	if (isUnknown(entity)) {
 		return [
-			h("p", { class: "notice", role: "status" }, "There is no such entity: ", h("code", {}, `${entity.type}/${entity.id}`), " isn't running, and has stored nothing. Check the id, which is case-sensitive."),
+			h("p", { class: "notice", role: "status" }, "There is no such entity: ", h("code", {}, visibly(`${entity.type}/${entity.id}`)), " isn't running, and has stored nothing. Check the id, which is case-sensitive."),
 			entity.stuck.notes?.map((note) => warning(note)),
 		];
 	}
@@ -203,7 +201,7 @@ function details({ entity, previous, page }, context) {
 export function view(data, context) {
 	const { entity, refused } = data, { type, id } = context.query;
 	return [
-		h("div", { class: "head finding" }, h("h1", { class: "id" }, type && id ? [h("span", { class: "soft" }, type), " ", h("bdi", {}, id)] : "Entity"), finder(context)),
+		h("div", { class: "head finding" }, h("h1", { class: "id" }, type && id ? [h("span", { class: "soft" }, type), " ", h("bdi", {}, visibly(id))] : "Entity"), finder(context)),
 		refused ? h("p", { class: "notice" }, refused) : entity ? details(data, context) : soft("This page shows the host, the state, the history, the reminders and the stuck messages of one entity. It doesn't start the entity."),
 	];
 }

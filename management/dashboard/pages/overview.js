@@ -2,8 +2,9 @@
 
 import { get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
-import { bytes, clock, count, latency, plural, rate } from "../format.js";
-import { eventLine, projectionLag, projectionState, status } from "./parts.js";
+import { bytes, capitalised, clock, count, latency, plural, rate } from "../format.js";
+import { hrefOf } from "../route.js";
+import { eventLine, none, projectionLag, projectionState, status } from "./parts.js";
 
 export const title = "Overview";
 export const every = 2;
@@ -11,7 +12,7 @@ export const every = 2;
 let last = new Map(); // each node's counters at the previous refresh, for computing rates
 const samples = []; // history of cluster-wide totals, for the sparklines
 const samplesMax = 90;
-const pause = 15000; // a gap of this many ms between samples resets the sparklines
+const pause = 15000; // a gap of this many ms between samples resets the rates and the sparklines
 
 const projectionsMax = 5;
 let lag = {}; // latest projection statuses, cached for the current visit to this page
@@ -30,8 +31,9 @@ async function refreshLag(staying) {
 export async function load({ signal, staying }) {
 	refreshLag(staying);
 	const [nodes, events] = await Promise.all([get("api/v1/nodes", {}, signal), get("api/v1/events", { limit: 30 }, signal)]);
+	if (samples.length && Date.now() - samples.at(-1).at > pause) [last, samples.length] = [new Map(), 0];
 	const now = new Map();
-	for (const n of nodes.nodes) if (n.figures) now.set(n.node, { ...n.figures, ...rates(last.get(n.node), n.figures) });
+	for (const n of nodes.nodes) if (n.figures) now.set(n.node, withRates(last.get(n.node), n.figures));
 	separateBuiltIn([...now.values()]);
 	last = now;
 	sample([...now.values()]);
@@ -49,12 +51,15 @@ function separateBuiltIn(nodes) {
 	}
 }
 
-// rates returns the changes per second between two samples of a node.
-function rates(before, after) {
+// withRates extends a node's latest figures with the changes per second since the sample before. An
+// event can cause two refreshes in quick succession. The earlier rates then stay, because so short an
+// interval would exaggerate a burst.
+function withRates(before, after) {
 	const time = before ? (Date.parse(after.time) - Date.parse(before.time)) / 1000 : 0;
-	if (time <= 0 || after.sent < before.sent) return {}; // no usable earlier sample, for example after a restart
+	if (time <= 0 || after.sent < before.sent || after.deadLetters < before.deadLetters) return after; // no usable earlier sample, for example after a restart
+	if (time < 0.9) return { ...before, findings: after.findings };
 	const per = (name) => (after[name] - before[name]) / time;
-	return { sentRate: per("sent"), receivedRate: per("received"), lettersRate: per("deadLetters"), types: after.types?.map((t) => typeRates(before.types?.find((b) => b.type === t.type), t, time)) };
+	return { ...after, sentRate: per("sent"), receivedRate: per("received"), lettersRate: per("deadLetters"), types: after.types?.map((t) => typeRates(before.types?.find((b) => b.type === t.type), t, time)) };
 }
 
 // typeRates extends an entity type's latest statistics with the rates and ask latencies for the
@@ -70,7 +75,6 @@ function typeRates(before, after, time) {
 const sum = (all, name) => all.reduce((total, n) => total + (n[name] ?? 0), 0);
 
 function sample(all) {
-	if (samples.length && Date.now() - samples.at(-1).at > pause) samples.length = 0;
 	samples.push({
 		at: Date.now(), entities: sum(all, "programEntities"), builtIn: sum(all, "builtInEntities"),
 		messages: sum(all, "receivedRate"), letters: sum(all, "lettersRate"),
@@ -98,10 +102,12 @@ function conditions({ nodes, now }, cluster) {
 		for (const f of n.figures?.findings ?? []) {
 			if (f.rule !== "unreachable" || cluster.unreachable.size === 0) add(n.node, f);
 		}
-		const lost = now.get(n.node)?.lettersRate;
-		if (lost >= 1) add(n.node, { rule: "dead-letters", problem: `${rate(lost)} messages a second are lost`, cure: "Dead letters says why" });
 	}
-	if (nodes.next) add("", { rule: "not-examined", problem: `${plural(nodes.total - nodes.next, "member")} were not examined`, cure: "troupe doctor asks all" });
+	const lost = sum([...now.values()], "lettersRate");
+	for (const [node, { lettersRate }] of lost >= 1 ? now : []) {
+		if (lettersRate > 0) add(node, { rule: "dead-letters", problem: `${rate(lost)} messages a second are lost`, cure: h("a", { href: "#letters" }, "Dead letters says why") });
+	}
+	if (nodes.next) add("", { rule: "not-examined", problem: `only ${count(nodes.next)} of ${plural(nodes.total, "member")} were examined`, cure: "troupe doctor asks all" });
 	if (!cluster.leader && cluster.members.length) add("", { rule: "no-leader", problem: "there is no leader: members can't join or leave" });
 	const rank = (c) => (c.critical ? 0 : 2) + (c.setting ? 1 : 0);
 	return [...all.values()].sort((a, b) => rank(a) - rank(b));
@@ -115,27 +121,26 @@ function membership(cluster) {
 	return up < cluster.members.length ? ["moving", `${count(up)} of ${plural(cluster.members.length, "member")} up`] : ["good", `${plural(up, "member")} up, all reachable`];
 }
 
-// sentence capitalises the first letter of text.
-const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+// whereOf names the nodes that report a condition.
+const whereOf = ({ nodes }, cluster) => (nodes.length > 1 && nodes.length === cluster.members.length ? "all members" : nodes.length > 3 ? plural(nodes.length, "member") : nodes.join(", "));
 
 // headline renders a short form of the most severe problem, or the membership summary if there is
 // none.
 function headline(all, cluster) {
 	const [sign, members] = membership(cluster), worst = all[0];
-	if (!worst) return h("header", {}, h("h1", { class: "state" }, mark(sign), members));
+	if (!worst) return h("header", {}, h("h1", { class: "state" }, mark(sign), h("span", {}, members)));
 	const critical = all.filter((c) => c.critical).length;
 	const counts = [critical > 0 && `${count(critical)} critical`, all.length > critical && plural(all.length - critical, "warning")].filter(Boolean).join(", ");
 	return h("header", {},
-		h("h1", { class: worst.critical ? "state bad" : "state" }, mark(worst.critical ? "bad" : "warn"), h("span", {}, sentence(worst.problem.split(": ")[0]))),
-		h("p", { class: "soft" }, `${members} · ${counts}`));
+		h("h1", { class: worst.critical ? "state bad" : "state" }, mark(worst.critical ? "bad" : "warn"), h("span", {}, capitalised(worst.problem.split(": ")[0]))),
+		h("p", { class: "soft" }, [worst.nodes.length > 0 && `On ${whereOf(worst, cluster)}`, members, counts].filter(Boolean).join(" · ")));
 }
 
 function condition(c, cluster) {
-	const where = c.nodes.length > 1 && c.nodes.length === cluster.members.length ? "all members" : c.nodes.length > 3 ? plural(c.nodes.length, "member") : c.nodes.join(", ");
 	return h("li", { key: c.key, class: c.critical ? "state critical" : "state" }, mark(c.critical ? "bad" : "warn"),
 		h("div", {},
-			h("p", {}, c.critical && h("strong", {}, "Critical: "), sentence(c.problem)),
-			h("p", { class: "soft" }, [c.rule, where, c.since && !c.setting && `since ${clock(c.since)}`].filter(Boolean).join(" · "), c.cure && ` → ${c.cure}`)));
+			h("p", {}, c.critical && h("strong", {}, "Critical: "), capitalised(c.problem)),
+			h("p", { class: "soft" }, [c.rule, whereOf(c, cluster), c.since && !c.setting && `since ${clock(c.since)}`].filter(Boolean).join(" · "), c.cure && [" → ", c.cure])));
 }
 
 // typeTotals adds up the rates and latencies of each entity type over all nodes.
@@ -157,17 +162,17 @@ function quantile(latencies, share) {
 	return [...latencies].sort(([a], [b]) => a - b).find(([, n]) => n > 0 && (left -= n) <= 0)?.[0];
 }
 
-function types(name, rows) {
+function types(name, rows, unasked) {
 	const failures = (n) => h("span", { class: n > 0 ? "bad" : undefined }, rate(n));
 	return table(name, [
-		{ head: "Type", class: "first", cell: (t) => h("a", { href: "#shards?" + new URLSearchParams({ type: t.key }) }, t.key) },
+		{ head: "Type", class: "first", cell: (t) => h("a", { href: hrefOf("shards", { type: t.key }) }, t.key) },
 		{ head: "Entities", class: "n", cell: (t) => count(t.entities) },
 		{ head: "Requests/s", class: "n", cell: (t) => rate(t.deliveredRate) },
 		{ head: "Failed asks/s", class: "n", cell: (t) => failures(t.asksFailedRate) },
 		{ head: "Failed entities/s", class: "n", cell: (t) => failures(t.failedRate) },
 		{ head: "Half of asks within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.5)) },
 		{ head: "99 % within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.99)) },
-	], rows, "No node has started a type of entities.");
+	], rows, none("No node has started a type of entities.", unasked));
 }
 
 // projections renders the projections that most need attention: failing ones first, then by lag.
@@ -196,13 +201,13 @@ function figures() {
 		figure("Messages", samples.length > 1 ? rate(now.messages) : "–", "a second, between nodes", past("messages")),
 		figure("Dead letters", samples.length > 1 ? rate(now.letters) : "–", `a second, ${count(now.lettersTotal)} so far`, past("letters")),
 		figure("Waiting to be sent", bytes(now.queued), "", past("queued")),
-		figure("Heap", bytes(now.heap), "of all nodes", past("heap")));
+		figure("Heap", bytes(now.heap), "in total", past("heap")));
 }
 
 function members(now, cluster) {
 	const tag = (text) => h("span", { class: "tag" }, text);
 	return table("Members", [
-		{ head: "Member", class: "first", cell: (m) => [h("a", { href: "#actors?node=" + m.address, title: "Its actors" }, h("code", {}, m.address)),
+		{ head: "Member", class: "first", cell: (m) => [h("a", { href: hrefOf("actors", { node: m.address }), title: "Its actors" }, h("code", {}, m.address)),
 			m.address === cluster.leader && tag("leader"), m.address === cluster.oldest && tag("oldest"), m.address === cluster.self && tag("this node")] },
 		{ head: "Status", cell: (m) => status(m, cluster) },
 		{ head: "Roles", cell: (m) => m.roles.join(", ") || "–" },
@@ -226,16 +231,17 @@ function roles(cluster) {
 
 export function view(data, { cluster }) {
 	const all = conditions(data, cluster);
+	const unasked = data.nodes.nodes.filter((n) => !n.figures);
 	const totals = typeTotals(data.now), builtIn = totals.filter((t) => t.builtIn);
 	return [
 		headline(all, cluster),
 		all.length > 0 && h("section", { class: "concerns", "aria-label": "Conditions" }, h("ul", {}, all.map((c) => condition(c, cluster)))),
-		figures(),
-		h("section", {}, h("h2", {}, "Entity types"), types("Entity types", totals.filter((t) => !t.builtIn))),
-		builtIn.length > 0 && h("section", { key: "built-in" }, h("h2", {}, "Troupe's own entities"), types("Troupe's own entities", builtIn)),
+		h("section", {}, figures(),
+			data.now.size < data.nodes.total && h("p", { class: "soft" }, `The figures on this page cover only ${count(data.now.size)} of ${plural(data.nodes.total, "member")}.`)),
+		h("section", {}, h("h2", {}, "Entity types"), types("Entity types", totals.filter((t) => !t.builtIn), unasked)),
+		builtIn.length > 0 && h("section", { key: "built-in" }, h("h2", {}, "Troupe's own entities"), types("Troupe's own entities", builtIn, unasked)),
 		projections(lag),
-		h("section", {}, h("h2", {}, "Members"), members(data.now, cluster),
-			data.nodes.next && h("p", { class: "soft" }, `Figures are those of the first ${data.nodes.next} members.`)),
+		h("section", {}, h("h2", {}, "Members"), members(data.now, cluster)),
 		h("div", { class: "pair" },
 			h("section", {}, h("h2", {}, "Latest events"), h("ol", { class: "events" }, data.events.map(eventLine)), h("p", {}, h("a", { href: "#timeline" }, "All events"))),
 			h("section", {}, h("h2", {}, "Roles"), roles(cluster))),

@@ -1,7 +1,10 @@
 // Elements that several pages share.
 
-import { h, mark } from "../dom.js";
-import { address, clock, seconds, unescaped } from "../format.js";
+import { nodesMax } from "../api.js";
+import { isGone } from "../cluster.js";
+import { h, mark, stated } from "../dom.js";
+import { address, clock, count, plural, readable, seconds, sentence, unescaped, visibly } from "../format.js";
+import { go, href, hrefOf } from "../route.js";
 
 // signs maps each member status to the kind of its icon.
 const signs = { Joining: "moving", WeaklyUp: "moving", Up: "good", Leaving: "moving", Exiting: "moving", Down: "bad", Removed: "gone", PreparingForShutdown: "moving", ReadyForShutdown: "moving" };
@@ -44,18 +47,14 @@ export function eventLine(event) {
 }
 
 export function projectionState(p) {
-	const state = (sign, text) => h("span", { class: "state" }, mark(sign), h("span", {}, text));
-	if (p.trouble) return state("bad", p.trouble);
-	if (p.paused) return state("gone", "paused");
-	return p.behindSeconds > 0 ? state("moving", "catching up") : state("good", "up to date");
+	if (p.trouble) return stated("bad", p.trouble);
+	if (p.paused) return stated("gone", "paused");
+	return p.behindSeconds > 0 ? stated("moving", "catching up") : stated("good", "up to date");
 }
 
 // projectionLag formats a projection's lag. It shows a dash for a failing projection whose lag is
 // unknown.
 export const projectionLag = (p) => (p.trouble && !p.behindSeconds ? "–" : seconds(p.behindSeconds));
-
-// place removes the scheme and the system from a ref.
-export const place = (ref) => ref.replace(/^\w+:\/\/[^@]*@/, "");
 
 // unquoted removes the quotes or brackets that an error or a log line has put around a name.
 function unquoted(name) {
@@ -73,31 +72,45 @@ function unquoted(name) {
 export function entityOf(text) {
 	const name = unquoted(text);
 	const path = name.match(/^\s*(?:troupe:\/\/[^/]*|[^/\s]*[:@][^/\s]*)?\/(?:sharding\/([\w-]+)|system\/sharding-([\w-]+)\/[^/]+)\/([^/#\s]+)/);
-	if (path) return { type: path[1] ?? path[2], id: unescaped(path[3]) };
+	if (path) {
+		// A name that the node has cut short, or that isn't UTF-8, would lead to another entity.
+		const id = path[3].endsWith("…") ? null : unescaped(path[3]);
+		return id && { type: path[1] ?? path[2], id };
+	}
 	const plain = name.match(/^\s*([\w-]+)([/ ])(.+)$/s);
 	return plain && { type: plain[1], id: plain[2] === " " ? unquoted(plain[3]) : plain[3] };
 }
 
 // entityHref returns the URL fragment of an entity's page.
-export const entityHref = ({ type, id }) => "#entity?" + new URLSearchParams({ type, id });
+export const entityHref = ({ type, id }) => hrefOf("entity", { type, id });
+
+// entityPath returns the API's path of an entity. The type and the id form one segment, because a
+// browser would resolve a segment such as "..".
+export const entityPath = (type, id) => "api/v1/entities/" + encodeURIComponent(`${type}/${id}`);
 
 // entityLink renders label, as a link to the entity's page if name identifies an entity.
-export function entityLink(name, label = name) {
+export function entityLink(name, label = visibly(name)) {
 	const entity = entityOf(name);
 	return entity ? h("a", { href: entityHref(entity) }, h("code", {}, label)) : h("code", {}, label);
 }
 
+// refLink renders a ref or a path, as a link to the entity's page if it belongs to an entity.
+export const refLink = (ref) => entityLink(ref, readable(ref));
+
+// rowLink renders a link that selects a row of a list, by merging change into the page's query.
+export const rowLink = (label, change, isChosen) => h("a", { href: href(change), "aria-current": isChosen ? "true" : undefined }, h("code", {}, label));
+
 // turner renders the "First page" and "Next page" buttons of a list. name is the query parameter that
-// holds the cursor, and next is the cursor of the next page.
-export function turner({ query, go }, name, next) {
+// holds the cursor, and next is the cursor of the next page. pinned holds further parameters.
+export function turner({ query }, name, next, pinned) {
 	if (!next && !query[name]) return null;
 	return h("div", { class: "row" },
-		query[name] && h("button", { type: "button", onclick: () => go({ [name]: undefined }) }, "First page"),
-		next && h("button", { type: "button", onclick: () => go({ [name]: next }) }, "Next page"));
+		query[name] && h("button", { type: "button", onclick: () => go({ ...pinned, [name]: undefined }) }, "First page"),
+		next && h("button", { type: "button", onclick: () => go({ ...pinned, [name]: next }) }, "Next page"));
 }
 
 // finder renders a form that filters a list by prefix.
-export function finder({ query, go }, label) {
+export function finder({ query }, label) {
 	const submit = (event) => {
 		event.preventDefault();
 		go({ prefix: event.target.elements.prefix.value, after: undefined });
@@ -108,10 +121,39 @@ export function finder({ query, go }, label) {
 
 // nodePicker renders the selector for the node that a page shows. all is the optional label of an
 // entry that selects all nodes.
-export function nodePicker({ cluster, query, go }, all) {
+export function nodePicker({ cluster, query }, all) {
 	const change = (event) => go({ node: event.target.value, path: undefined, after: undefined, afterTopic: undefined });
 	const chosen = query.node ?? (all ? "" : cluster.self);
 	return h("label", {}, "Node ", h("select", { onchange: change },
 		all && h("option", { value: "", selected: chosen === "" }, all),
-		cluster.nodes.map((node) => h("option", { value: node, selected: chosen === node }, node))));
+		cluster.nodes.map((node) => h("option", { value: node, selected: chosen === node }, cluster.unreachable.has(node) ? `${node} (unreachable)` : node)),
+		chosen && !cluster.nodes.includes(chosen) && h("option", { value: chosen, selected: true }, isGone(cluster, chosen) ? `${chosen} (no member)` : chosen)));
 }
+
+// noData renders a page whose data couldn't be loaded. The bar gives the cause.
+export function noData(title, context) {
+	const { cluster, query: { node } } = context;
+	const to = (name, text, query) => h("a", { href: hrefOf(name, query) }, text);
+	return [
+		h("div", { class: "head" }, h("h1", {}, title), cluster && node && nodePicker(context)),
+		h("p", { class: "notice" }, cluster && node && isGone(cluster, node) ? [
+			h("code", {}, node), " has been removed, or has never been a member, so nothing is known about it. ",
+			to("timeline", "Timeline"), " shows when it left, and ", to("shards", "Shards"), " where the entities run now. Choose another node, or ",
+			h("a", { href: href({ node: undefined, path: undefined }) }, "remove the selection"), ".",
+		] : ["This page's data is unknown. ", to("overview", "Overview"), " shows the state of the members."]),
+	];
+}
+
+// missing renders a notice for each node whose data a page lacks. unasked lists them as { node, error }.
+export const missing = (unasked) => unasked.map(({ node, error }) => h("p", { class: "notice", key: node }, "The data of ", h("code", {}, node), " is missing. ", sentence(error)));
+
+// leftOut says so if a page that uses getFromEach doesn't cover all members.
+export const leftOut = ({ cluster, query }) => !query.node && cluster.nodes.length > nodesMax
+	&& h("p", { class: "notice" }, `This page covers the first ${nodesMax} of ${count(cluster.nodes.length)} members.`);
+
+// none returns text, which claims that there is nothing, only if all nodes have answered.
+export const none = (text, unasked) => (unasked.length === 0 ? text : `Unknown: ${plural(unasked.length, "node")} didn't answer, and the others report none.`);
+
+// needsWrites tells the operator how to allow a change, such as "change them".
+export const needsWrites = (action) => h("p", { class: "soft" }, `To ${action} here, start the nodes with the setting `, h("code", {}, "management.writes"),
+	", for example with ", h("code", {}, "TROUPE_MANAGEMENT_WRITES=true"), ".");

@@ -1,8 +1,8 @@
 // The page that shows a node's Go runtime statistics, and records profiles.
 
-import { fetched, get } from "../api.js";
+import { download, get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
-import { bytes, count, plural, rate, seconds } from "../format.js";
+import { bytes, count, plural, rate, seconds, sentence } from "../format.js";
 import { read, top, tree } from "../profile.js";
 import { flame } from "./flame.js";
 import { nodePicker } from "./parts.js";
@@ -78,13 +78,14 @@ const topMax = 25;
 const chosen = { kind: "cpu", length: 10 };
 let recorded = null; // the last profile, or the one that is being recorded
 
-async function record(node, { staying, look }) {
+async function record(node, { staying, visit, look }) {
 	const { kind, length } = chosen;
 	if (recorded?.file) URL.revokeObjectURL(recorded.file);
 	const own = recorded = { kind, node, length: kinds[kind].long ? length : 0, began: Date.now() };
+	visit.refusal = undefined;
 	look();
 	try {
-		const blob = await fetched("api/v1/profiles/" + kind, { node, seconds: length }, staying);
+		const blob = await download("api/v1/profiles/" + kind, { node, seconds: length }, own.length, staying);
 		own.file = URL.createObjectURL(blob);
 		own.size = blob.size;
 		if (kinds[kind].skip) {
@@ -95,7 +96,8 @@ async function record(node, { staying, look }) {
 			own.calls = own.closer = tree(profile);
 		}
 	} catch (error) {
-		own.error = staying.aborted ? "It ended when you left the page." : error.message;
+		recorded = null;
+		visit.refusal = staying.aborted ? "The recording ended when you left the page." : sentence(error.message);
 	}
 	if (!staying.aborted) look();
 }
@@ -117,8 +119,7 @@ function calls(own, look) {
 }
 
 function result(own, look) {
-	const { kind, node, length, began, file, size, unit, sum, top: list, error } = own;
-	if (error) return h("p", { class: "notice", role: "alert" }, error);
+	const { kind, node, length, began, file, size, unit, sum, top: list } = own;
 	if (!file) return h("p", { class: "state", role: "status" }, mark("moving"), `Recording ${kind} of ${node}`, length > 0 && `, ${Math.max(0, Math.ceil(length - (Date.now() - began) / 1000))} s left`);
 	const name = `${kind}-${node.replaceAll(/[^\w.-]/g, "_")}${kind === "trace" ? ".trace" : ".pprof"}`;
 	return [
@@ -134,7 +135,7 @@ function result(own, look) {
 }
 
 function profiles(node, context) {
-	const busy = recorded && !recorded.file && !recorded.error;
+	const busy = recorded && !recorded.file;
 	const submit = (event) => {
 		event.preventDefault();
 		record(node, context);
@@ -145,6 +146,7 @@ function profiles(node, context) {
 			h("select", { name: "kind", "aria-label": "Kind of profile", onchange: choose }, Object.entries(kinds).map(([kind, { about }]) => h("option", { value: kind, selected: kind === chosen.kind }, `${kind}: ${about}`))),
 			h("select", { name: "length", "aria-label": "Length", onchange: choose }, [1, 5, 10, 30, 60].map((s) => h("option", { value: s, selected: s === Number(chosen.length) }, plural(s, "second")))),
 			h("button", { disabled: busy }, "Record")),
+		context.visit.refusal && h("p", { class: "notice", role: "alert" }, context.visit.refusal),
 		recorded && result(recorded, context.look));
 }
 

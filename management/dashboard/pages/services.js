@@ -3,10 +3,10 @@
 import { get } from "../api.js";
 import { h, table } from "../dom.js";
 import { count, plural } from "../format.js";
-import { nodePicker, place, turner } from "./parts.js";
+import { nodePicker, refLink, turner } from "./parts.js";
 
 export const title = "Services";
-export const every = 5;
+export const every = 4;
 
 export async function load({ query, signal }) {
 	const { node } = query;
@@ -29,7 +29,7 @@ const shownMax = 5;
 
 // few renders the first shownMax refs, followed by the number of remaining ones.
 const few = (refs, total) => [
-	refs.slice(0, shownMax).map((ref, i) => [i > 0 && ", ", h("code", {}, place(ref))]),
+	refs.slice(0, shownMax).map((ref, i) => [i > 0 && ", ", refLink(ref)]),
 	total > shownMax && h("span", { class: "soft" }, ` and ${count(total - shownMax)} more`),
 ];
 

@@ -1,9 +1,10 @@
 // The page that shows which node hosts each shard, and how the shards move.
 
-import { get } from "../api.js";
+import { get, unless } from "../api.js";
 import { h, mark, svg, table } from "../dom.js";
-import { clock, count, plural, ranges } from "../format.js";
-import { entityHref } from "./parts.js";
+import { clock, count, plural, ranges, sentence, visibly } from "../format.js";
+import { go, hrefOf } from "../route.js";
+import { entityHref, entityPath } from "./parts.js";
 
 export const title = "Shards";
 export const every = 1;
@@ -17,15 +18,14 @@ const highlighted = 6000; // how long a moved shard is highlighted, in ms
 export async function load({ query, signal }) {
 	// Troupe's own types come last, so that the page opens with one of the program's.
 	const types = (await get("api/v1/shards", {}, signal)).types.toSorted((a, b) => !b.builtIn - !a.builtIn);
-	const { type, builtIn } = types.find((t) => t.type === query.type) ?? types[0] ?? {};
+	const { type, builtIn } = (query.type ? types.find((t) => t.type === query.type) : types[0]) ?? {};
 	if (!type) return { types };
-	const name = encodeURIComponent(type);
 	const [map, found] = await Promise.all([
-		get("api/v1/shards/" + name, {}, signal),
-		query.id && get(`api/v1/entities/${name}/${encodeURIComponent(query.id)}`, { include: "place" }, signal).catch((error) => ({ why: error.message })),
+		get("api/v1/shards/" + encodeURIComponent(type), {}, signal).catch(unless([503], (error) => ({ nodes: [], error: error.message }))),
+		query.id && get(entityPath(type, query.id), { include: "place" }, signal).catch(unless([400, 404, 502, 503], (error) => ({ why: error.message }))),
 	]);
 	if (memory.type !== type) memory = fresh(type);
-	remember(map);
+	if (map.nodes.length > 0) remember(map);
 	return { types, type, builtIn, map, found };
 }
 
@@ -71,6 +71,9 @@ function place(nodes) {
 	for (const [shard, { node }] of [...memory.homes].sort(([a], [b]) => a - b)) if (!placed.has(shard)) slots.get(node)?.push(shard);
 	memory.slots = slots;
 }
+
+// isSilent reports whether a host of shards hasn't reported its entities.
+const isSilent = (host) => host.shards.length > 0 && typeof host.entities !== "number";
 
 const dotsMax = 800; // with more shards than this, each dot represents several
 
@@ -124,12 +127,13 @@ function picture(map, cluster, found) {
 	const largest = Math.max(1, ...[...all.values()].flat().map((d) => d.entities));
 	const at = (angle, r) => `${(centre + r * Math.cos(angle)).toFixed(1)},${(centre + r * Math.sin(angle)).toFixed(1)}`;
 	const middles = new Map(nodes.map((n, i) => [n.node, i * part - Math.PI / 2]));
+	const silent = new Set(map.nodes.filter(isSilent).map((n) => n.node));
 	const seeds = [...all].flatMap(([node, own]) => own.map((dot, i) => {
 		const cell = node ? grid.all[i] : { angle: i * 2.39996, r: Math.min(grid.size, grid.inner / Math.sqrt(own.length + 1)) * Math.sqrt(i + 0.5) };
 		const [x, y] = at((middles.get(node) ?? 0) + cell.angle, cell.r).split(",");
 		const kind = ["seed", dot.entities === 0 && "empty", dot.moved && "moved", dot.found && "found"];
 		return svg("circle", { key: dot.of[0], class: kind.filter(Boolean).join(" "), r: (grid.size * (0.16 + 0.28 * Math.sqrt(dot.entities / largest))).toFixed(1), style: { transform: `translate(${x}px, ${y}px)` } },
-			svg("title", {}, `${each > 1 ? plural(dot.of.length, "shard") : `Shard ${dot.of[0]}`}, ${plural(dot.entities, "entity", "entities")}, ${node || "without a host"}`));
+			svg("title", {}, `${each > 1 ? plural(dot.of.length, "shard") : `Shard ${dot.of[0]}`}, ${silent.has(node) ? "its host doesn't answer" : plural(dot.entities, "entity", "entities")}, ${node || "without a host"}`));
 	}));
 	seeds.sort((a, b) => a.key - b.key);
 	const told = nodes.length > 12 ? plural(nodes.length, "node") : nodes.map((n) => `${n.node} ${plural(n.shards.length, "shard")}${cluster.unreachable.has(n.node) ? ", unreachable" : ""}`).join("; ");
@@ -220,32 +224,50 @@ function moves(cluster) {
 			plural(m.shards.length, "shard"), h("span", { class: "soft" }, " ", some(m.shards.sort((a, b) => a - b)))))));
 }
 
-function finder({ query, go }, found) {
+function finder(type, { id }, found) {
 	const submit = (event) => {
 		event.preventDefault();
-		go({ id: new FormData(event.target).get("id").trim() });
+		go({ type, id: new FormData(event.target).get("id") });
 	};
-	return h("section", {}, h("h2", {}, h("label", { for: "id" }, "Find an entity")),
-		h("form", { class: "row", onsubmit: submit }, h("input", { id: "id", name: "id", value: query.id, placeholder: "its id", autocomplete: "off", spellcheck: "false" }), h("button", {}, "Find")),
-		found && h("p", { role: "status" }, found.shard === undefined ? found.why : [`Shard ${found.shard}`, found.node && [" on ", h("code", {}, found.node)], `: ${found.why}. `, h("a", { href: entityHref(found) }, "Show the entity")]));
+	return h("section", { key: "finder" }, h("h2", {}, h("label", { for: "id" }, "Find an entity")),
+		h("form", { class: "row", onsubmit: submit }, h("input", { id: "id", name: "id", value: id, placeholder: "its id", autocomplete: "off", spellcheck: "false" }), h("button", {}, "Find")),
+		found && h("p", { class: "id", role: "status" }, h("code", {}, visibly(id)), found.shard === undefined || found.shard < 0 ? `: ${found.why}`
+			: [` belongs to shard ${found.shard}`, found.node && [" on ", h("code", {}, found.node)], `: ${found.why}. `, h("a", { href: entityHref({ type, id }) }, "Show the entity")]));
 }
 
-export function view({ types, type, builtIn, map, found }, context) {
-	const { cluster, go } = context;
-	if (!type) return [h("h1", {}, "Shards"), h("p", {}, "No type of entities has been started on this node.")];
-	const entities = [...memory.homes.values()].reduce((sum, s) => sum + s.entities, 0);
-	const homeless = memory.slots.get("").length;
-	const uncopied = [...memory.homes.values()].filter(({ backup }) => backup && !backup.holder).length;
+function summary(map, builtIn) {
+	const homes = [...memory.homes.values()];
+	const entities = map.nodes.reduce((sum, n) => sum + (n.entities ?? 0), 0), isPartial = map.nodes.some(isSilent);
+	const homeless = memory.slots.get("").length, uncopied = homes.filter(({ backup }) => backup && !backup.holder).length;
+	return h("p", { class: "soft" }, `${plural(homes.length, "shard")}, ${isPartial ? "at least " : ""}${plural(entities, "entity", "entities")}`,
+		builtIn && " of Troupe's own", homeless > 0 && `, ${plural(homeless, "shard")} without a host`,
+		uncopied > 0 && `, ${plural(uncopied, "shard")} without a copy`);
+}
+
+// unsettled says why the hosts are unknown or incomplete, and where to look.
+const unsettled = (map) => h("p", { class: "notice id", role: "status" },
+	map.error ? "The hosts of the shards are unknown, because the coordinator doesn't answer. " : "The coordinator is starting, so it may not know all shards yet. ",
+	"It runs on the oldest member with the type's role, and moves when that member leaves or has been declared dead. Shards on other members keep working meanwhile. If this lasts, look for an unreachable member on ",
+	h("a", { href: hrefOf("overview") }, "Overview"), ". ", map.error && h("span", { class: "soft" }, sentence(map.error)));
+
+const typePicker = (types, chosen) => h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) },
+	types.map((t) => h("option", { value: t.type, selected: t.type === chosen }, t.builtIn ? `${t.type} (Troupe's own)` : t.type)),
+	!types.some((t) => t.type === chosen) && h("option", { value: chosen, selected: true }, chosen)));
+
+export function view({ types, type, builtIn, map, found }, { cluster, query }) {
+	if (!type) {
+		return [
+			h("div", { class: "head" }, h("h1", {}, "Shards"), types.length > 0 && typePicker(types, query.type)),
+			h("p", { class: "notice" }, "This node hasn't started ", query.type ? ["the type ", h("code", {}, query.type)] : "any type of entities",
+				". The dashboard of a member that hosts or uses a type shows its shards. ", h("a", { href: hrefOf("overview") }, "Overview"), " lists the types of all members."),
+		];
+	}
+	const isKnown = map.nodes.length > 0;
 	return [
-		h("div", { class: "head" }, h("h1", {}, type), h("p", { class: "soft" }, `${plural(memory.homes.size, "shard")}, ${plural(entities, "entity", "entities")}`,
-			builtIn && " of Troupe's own", homeless > 0 && `, ${plural(homeless, "shard")} without a host`,
-			uncopied > 0 && `, ${plural(uncopied, "shard")} without a copy`, !map.active && ", the coordinator is starting"),
-			types.length > 1 && h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) },
-				types.map((t) => h("option", { value: t.type, selected: t.type === type }, t.builtIn ? `${t.type} (Troupe's own)` : t.type))))),
-		h("div", { class: "split" }, h("div", { class: "picture" }, picture(map, cluster, found)),
-			h("div", { class: "side" }, finder(context, found), h("section", {}, h("h2", {}, "Moves"), moves(cluster)))),
-		h("section", {}, h("h2", {}, "Hosts"), hosts(map, cluster)),
-		backups(cluster),
-		reasons(cluster),
+		h("div", { class: "head" }, h("h1", { class: "id" }, type), isKnown && summary(map, builtIn), types.length > 1 && typePicker(types, type)),
+		!map.active && unsettled(map),
+		h("div", { class: "split" }, h("div", { class: "picture" }, isKnown ? picture(map, cluster, found) : map.active && h("p", {}, "No node hosts this type. Start one with the type's role.")),
+			h("div", { class: "side" }, finder(type, query, found), isKnown && h("section", {}, h("h2", {}, "Moves"), moves(cluster)))),
+		isKnown && [h("section", {}, h("h2", {}, "Hosts"), hosts(map, cluster)), backups(cluster), reasons(cluster)],
 	];
 }

@@ -1,11 +1,11 @@
 // The sign-in page, which shows the node's public health and metrics, and asks for the token.
 
 import { open } from "../api.js";
-import { h, mark, table } from "../dom.js";
+import { h, stated, table } from "../dom.js";
 import { bytes, count } from "../format.js";
 
 export const title = "Sign in";
-export const every = 5;
+export const every = 3;
 
 // The server replaces this name if a variable or a flag supplies the token.
 const tokenSource = "management.token";
@@ -32,26 +32,39 @@ export async function load({ signal }) {
 	return { alive, ready, sums };
 }
 
-const health = (name, { ok, text }) => h("p", { class: "state" }, mark(ok ? "good" : "bad"), ok ? name : text);
+const health = (name, { ok, text }) => h("p", {}, stated(ok ? "good" : "bad", ok ? name : text));
 
-export function view({ alive, ready, sums }, { signIn, reason }) {
+function page(state, { signIn, visit }) {
 	const submit = (event) => {
 		event.preventDefault();
 		// Browsers count HTTPS and the loopback addresses, where tunnels end, as secure.
 		if (!isSecureContext && !confirm(unencrypted)) return;
 		signIn(new FormData(event.target).get("token").trim());
 	};
-	return h("div", { class: "signin" },
-		h("section", {},
-			h("h1", {}, "This node"),
-			health("Alive", alive), health("Ready", ready),
-			table("Figures", [{ head: "Figure", cell: (r) => r.name }, { head: "Value", class: "n", cell: (r) => r.value }],
-				Object.entries(shown).filter(([name]) => sums.has(name)).map(([key, [name, write]]) => ({ key, name, value: write(sums.get(key)) })))),
+	return h("div", { class: "signin", key: "signin" },
+		h("section", {}, h("h1", {}, "This node"), state),
 		h("form", { onsubmit: submit },
 			h("h2", {}, "The whole cluster"),
-			reason && h("p", { class: "notice", role: "alert" }, reason),
+			visit.refusal && h("p", { class: "notice", role: "alert" }, visit.refusal),
 			h("label", { for: "token" }, "Token"),
-			h("input", { id: "token", name: "token", type: "password", required: true, autocomplete: "off", autofocus: true, "aria-describedby": "token-help" }),
+			h("input", { id: "token", name: "token", type: "password", required: true, autocomplete: "off", "aria-describedby": "token-help" }),
 			h("p", { id: "token-help", class: "soft" }, "It is the value of the node's ", h("code", {}, tokenSource), ". This tab keeps it until you close it."),
 			h("button", {}, "Sign in")));
+}
+
+export const view = ({ alive, ready, sums }, context) => page([
+	health("Alive", alive), health("Ready", ready),
+	table("Figures", [{ head: "Figure", cell: (r) => r.name }, { head: "Value", class: "n", cell: (r) => r.value }],
+		Object.entries(shown).filter(([name]) => sums.has(name)).map(([key, [name, write]]) => ({ key, name, value: write(sums.get(key)) })), "The metrics are unknown."),
+], context);
+
+export const failed = (context) => page(h("p", {}, stated("bad", "Its health is unknown, because it doesn't answer.")), context);
+
+// drawn gives the focus to the token's field once, and selects a refused token, so that typing replaces it.
+export function drawn(main, { visit }) {
+	if (visit.hasFocused) return;
+	visit.hasFocused = true;
+	const field = main.querySelector("#token");
+	field.focus();
+	if (visit.refusal) field.select();
 }

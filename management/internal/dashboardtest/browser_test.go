@@ -20,6 +20,8 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/testkit"
 )
 
 // browser is a window. Any error that it reports fails the test.
@@ -169,4 +171,42 @@ func (b *browser) picture(name string) {
 	time.Sleep(settle)
 	png := result(b, chromedp.FullScreenshot(100))
 	require.NoError(b.t, os.WriteFile(filepath.Join(b.t.ArtifactDir(), name+".png"), png, 0o644))
+}
+
+// open goes to a page of the dashboard that the window shows, as a link would.
+func (b *browser) open(fragment string) {
+	b.t.Helper()
+	b.do(`location.hash = %q`, fragment)
+}
+
+// do runs JavaScript, which it formats like fmt.Sprintf.
+func (b *browser) do(format string, args ...any) {
+	b.t.Helper()
+	b.run(chromedp.Evaluate[chromedp.Void]("{" + fmt.Sprintf(format, args...) + "; undefined}"))
+}
+
+// value returns the value of a JavaScript expression, which it formats like fmt.Sprintf, as a string.
+func (b *browser) value(format string, args ...any) string {
+	b.t.Helper()
+	return result(b, chromedp.Evaluate[string]("String("+fmt.Sprintf(format, args...)+")"))
+}
+
+// awaits waits until a JavaScript expression has the wanted value.
+func (b *browser) awaits(want, format string, args ...any) {
+	b.t.Helper()
+	testkit.Eventually(b.t, soon, func() error {
+		if got := b.value(format, args...); got != want {
+			return fmt.Errorf("%s is %q, not %q, on this page:\n%s", fmt.Sprintf(format, args...), got, want, b.text())
+		}
+		return nil
+	})
+}
+
+// noExceptions is like quiet, but accepts the failed requests that a test has caused.
+func (b *browser) noExceptions() {
+	b.t.Helper()
+	b.mu.Lock()
+	b.complaints = slices.DeleteFunc(b.complaints, func(text string) bool { return strings.Contains(text, "Failed to load resource") })
+	b.mu.Unlock()
+	b.quiet()
 }

@@ -62,8 +62,6 @@ func TestPagesShowTheirDataAndFitThreeWidthsInBothThemes(t *testing.T) {
 		b.quiet()
 	}
 	b.size(1280, 800)
-	b.run(chromedp.Navigate(s.url + "/dashboard/#journal?node=10.0.0.2:2551"))
-	b.sees(soon, "this node shows no events")
 	b.run(press(".tools button:last-child"), chromedp.SendKeys(chromedp.CSS("#token"), "another token\r"))
 	b.sees(soon, "That isn't the token of this node.", "Alive")
 	b.picture("refused")

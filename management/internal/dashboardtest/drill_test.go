@@ -5,8 +5,6 @@ import (
 	"errors"
 	"flag"
 	"net/http/httptest"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -91,8 +89,5 @@ func TestDrills(t *testing.T) {
 
 	spawn("rates", 6, func(ctx *actor.Context) { ctx.Fail(errors.New("no such currency")) })
 	drill("crash-loop", func() {}, "Actors fail again and again", "no such currency")
-	b.mu.Lock()
-	b.complaints = slices.DeleteFunc(b.complaints, func(text string) bool { return strings.HasSuffix(text, "/ready") }) // the sign-in page received status 500
-	b.mu.Unlock()
-	b.quiet()
+	b.noExceptions() // the sign-in page received status 500
 }

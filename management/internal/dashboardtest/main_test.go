@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
 func TestMain(m *testing.M) {
@@ -12,7 +14,15 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(withChromium{m})
+	multinode.Main(withoutLeaks{m}, runNode)
+}
+
+// withoutLeaks runs the tests, and fails if goroutines remain.
+type withoutLeaks struct{ *testing.M }
+
+func (tests withoutLeaks) Run() (code int) {
+	goleak.VerifyTestMain(withChromium(tests), goleak.Cleanup(func(exitCode int) { code = exitCode }))
+	return code
 }
 
 // withChromium runs the tests and then stops their browser.

@@ -35,10 +35,11 @@ const token = "the token of the shop"
 
 // shop is a cluster in this process. Its first node serves the dashboard.
 type shop struct {
-	t     *testing.T
-	net   *memnet.Network
-	nodes map[string]*cluster.Cluster
-	url   string
+	t       *testing.T
+	net     *memnet.Network
+	nodes   map[string]*cluster.Cluster
+	url     string
+	journal *persistence.Memory
 }
 
 // add puts something into a cart.
@@ -76,7 +77,7 @@ func newShop(t *testing.T, hosts ...string) *shop {
 	require.NoError(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	s.url = server.URL
+	s.url, s.journal = server.URL, journal
 	for i := range 300 {
 		_, err := actor.Ask(t.Context(), first.Ref(fmt.Sprint("cart-", i*i)), add{})
 		require.NoError(t, err)
