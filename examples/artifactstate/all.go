@@ -123,8 +123,11 @@ func nodesOf(o options, data string) []launch.Node {
 			args = []string{"-http", n.HTTP, "-ask-timeout", o.askTimeout.String(), "-drain", o.drain.String()}
 		}
 		dashboard := "none" // overrides management.listen in the inherited environment
-		if i == 3 && o.dashboard != "" {
+		switch {
+		case i == 3 && o.dashboard != "":
 			dashboard = o.dashboard
+		case i == 4 && o.hasSpareDashboard():
+			dashboard = "127.0.0.1:0"
 		}
 		args = append(args, "-dashboard", dashboard)
 		if o.proofOfDeath != nil {
@@ -135,6 +138,15 @@ func nodesOf(o options, data string) []launch.Node {
 		nodes = append(nodes, n)
 	}
 	return nodes
+}
+
+// hasSpareDashboard reports whether the second endpoint serves a dashboard too, on any free port. The
+// first dashboard links to it if its own node dies. A dashboard that other machines can reach gets no
+// spare, because nobody expects a further open port. Two nodes can't share an advertised address or a
+// socket either.
+func (o options) hasSpareDashboard() bool {
+	m := o.settings.Management
+	return strings.HasPrefix(o.dashboard, "127.0.0.1:") && m.Advertise == "" && m.Socket == ""
 }
 
 // samplePair is the pair of user and artifact in the commands that the launcher prints.

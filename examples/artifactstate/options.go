@@ -154,7 +154,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if o.dashboard == "none" {
 		o.dashboard = ""
 	}
-	if o.settings.Management.Socket != "" && o.dashboard == "" && !o.supervised { // of the launcher's nodes, only one has the dashboard
+	if o.settings.Management.Socket != "" && o.dashboard == "" && !o.supervised { // the launcher gives the socket to one node
 		return o, errors.New("management.socket (TROUPE_MANAGEMENT_SOCKET) works only on a node with -dashboard")
 	}
 	return o, o.addresses(*listen, *web, *seeds)

@@ -75,6 +75,8 @@ func TestTheLaunchersNodesApplyItsVariables(t *testing.T) {
 		dashboards = append(dashboards, c.Dashboard)
 	}
 	require.Equal(t, []string{"", "", "", "h:9", ""}, dashboards)
+	local := nodesOf(mustParse(t, "-dashboard=127.0.0.1:9"), "data.db")
+	require.Equal(t, "127.0.0.1:0", mustParse(t, local[4].Args...).config().Dashboard, "a local dashboard has a spare")
 }
 
 func TestAVariableThatCannotApplyIsRefused(t *testing.T) {
