@@ -112,8 +112,8 @@ kafka: ## the tests with a real Kafka broker, and a million records through 60 k
 cassandra: ## three Cassandra servers and three nodes under kills, freezes and partitions, then check every write (needs Java; root and nft for all partitions; DRILL=20m SEED=1)
 	go test -count=1 -timeout 0 ./e2e/cassandra -run '^TestDrill$$' -v -drill $(or $(DRILL),1s) -drill.seed $(or $(SEED),0)
 
-drills: ## check the dashboard's headline in a browser during each fault (needs Chromium)
-	go test ./management/internal/dashboardtest -run '^Test(Drills|MembersComeAndGo)$$' -v -drills
+drills: ## check the dashboard in a browser during each fault, with its time limits (needs Chromium)
+	go test ./management/internal/dashboardtest -run '^Test(Drills|MembersComeAndGo|EveryPageWarns.*)$$' -v -drills
 
 soak: ## a year of deploys and history, then the sample service under load for 20 minutes: no cost may grow (SOAK=20m)
 	go test -count=1 -timeout 3h ./e2e/aging -v -aging full

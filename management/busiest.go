@@ -121,7 +121,8 @@ func byWork(l adminapi.Load) float64 { return l.PerSecond + float64(l.Waiting) }
 func byWaiting(l adminapi.Load) float64 { return float64(l.Waiting) }
 
 func (r *ranking) add(l adminapi.Load) {
-	if r.all = append(r.all, l); len(r.all) == maxPage {
+	r.all = append(r.all, l)
+	if len(r.all) == maxPage {
 		r.all = r.top()
 	}
 }

@@ -49,7 +49,7 @@ function where({ node, other, isOutgoing }, cluster) {
 	if (!other) return ["on ", own];
 	const failure = isGone(cluster, other) ? "removed" : cluster.unreachable.has(other) && "unreachable";
 	const far = [h("code", {}, failure ? other : cluster.short(other)), failure && h("span", { class: "tag" }, mark("warn"), " ", failure)];
-	return isOutgoing ? ["from ", own, " to ", far] : ["from ", far, " to ", own];
+	return isOutgoing ? [own, " → ", far] : [far, " → ", own];
 }
 
 export function view({ reasons, groups, unasked }, context) {
@@ -72,7 +72,7 @@ export function view({ reasons, groups, unasked }, context) {
 					{ head: "Message", class: "first", cell: (l) => h("code", {}, l.message) },
 					{ head: "To", class: "long", cell: (l) => l.toDescription ?? (l.to ? refLink(l.to) : "nobody") },
 					{ head: "Reason", cell: (l) => h("span", { title: explained.get(l.reason)?.meaning }, l.reason) },
-					{ head: "Lost", class: "long", cell: (l) => where(l, cluster) },
+					{ head: "Where", class: "long", cell: (l) => where(l, cluster) },
 				], groups)),
 		],
 	];

@@ -135,7 +135,7 @@ func TestDeadLettersAreExplainedAndNameTheFailedNode(t *testing.T) {
 	reason := adminapi.ReasonNamed("quarantined")
 	b.size(1280, 800)
 	b.signIn(s.url + "/dashboard/#letters")
-	b.sees(soon, " quarantined\t"+reason.Meaning+"\t"+reason.Advice, "This is a sample: ", "from 10.0.0.1:2551 to 10.0.0.2:2551 removed")
+	b.sees(soon, " quarantined\t"+reason.Meaning+"\t"+reason.Advice, "This is a sample: ", "10.0.0.1:2551 → 10.0.0.2:2551 removed")
 	b.picture("letters-explained")
 	b.quiet()
 }

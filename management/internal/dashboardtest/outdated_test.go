@@ -61,7 +61,8 @@ func watch(t *testing.T, url string) map[string]*browser {
 	for page := range pages {
 		b := newBrowser(t)
 		b.size(900, 400)
-		if windows[page] = b; page == "signin" {
+		windows[page] = b
+		if page == "signin" {
 			b.run(chromedp.Navigate(url))
 		} else {
 			b.signIn(url + "#" + page)
