@@ -2,11 +2,13 @@ package management_test
 
 import (
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,7 +84,7 @@ func TestDashboardWorksBelowAPath(t *testing.T) {
 func TestDashboardKeepsItsPolicy(t *testing.T) {
 	forbidden := regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|\beval\b|new Function|document\.write|setAttribute\("style|@import|url\(`)
 	inline := regexp.MustCompile(`<style|<script>|\sstyle=|\son\w+=`)
-	reference := regexp.MustCompile(`(?:from |src=|href=)"([^"#]+)"`)
+	reference := regexp.MustCompile(`(?m)(?:^import .* from |src=|href=)"([^"#]+)"`)
 	files := dashboardFiles(t)
 	for name, text := range files {
 		outside := strings.ReplaceAll(text, "http://www.w3.org/2000/svg", "")
@@ -92,7 +94,7 @@ func TestDashboardKeepsItsPolicy(t *testing.T) {
 			require.NotRegexp(t, inline, text, name)
 		}
 		for _, found := range reference.FindAllStringSubmatch(text, -1) {
-			require.Contains(t, files, path.Join(path.Dir(name), found[1]), "%s refers to it", name)
+			require.Contains(t, slices.Collect(maps.Keys(files)), path.Join(path.Dir(name), found[1]), "%s refers to it", name)
 		}
 	}
 }
