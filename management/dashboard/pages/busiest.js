@@ -58,10 +58,10 @@ export function view({ unasked, entities, shards, backlogs, turns }, context) {
 	return [
 		h("h1", {}, "Busiest"),
 		missing(unasked), leftOut(context),
-		h("div", { class: "pair" },
-			loads("Entities", entity, entities, idle, cluster),
-			loads("Shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, idle, cluster)),
 		loads("Most messages waiting", entity, backlogs, none("No message waits for an entity.", unasked), cluster),
+		h("div", { class: "pair" },
+			loads("Busiest entities", entity, entities, idle, cluster),
+			loads("Busiest shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, idle, cluster)),
 		h("section", {}, h("h2", {}, "Slow turns"),
 			turns.length ? h("ol", { class: "events turns" }, turns.map((t) => turn(t, context))) : h("p", { class: "soft" }, none("No handler has taken too long for a message.", unasked))),
 	];

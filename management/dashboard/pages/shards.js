@@ -121,7 +121,7 @@ function picture(map, cluster, found) {
 	const hosting = map.nodes.filter((n) => n.shards.length > 0);
 	const nodes = hosting.length ? hosting : map.nodes; // nodes without shards may be proxies
 	const size = Math.min(560, innerWidth - 32), centre = size / 2, outer = centre - 20;
-	const part = (2 * Math.PI) / nodes.length, arc = nodes.length > 1 ? part - Math.min(6 / outer, part * 0.15) : part - 1e-4;
+	const part = (2 * Math.PI) / nodes.length, arc = nodes.length > 1 ? part - Math.min(6 / outer, part * 0.15) : part - 0.01; // an arc whose ends coincide isn't drawn
 	const { each, all } = dots(found);
 	const grid = cells(arc, outer, Math.max(4, ...nodes.map((n) => all.get(n.node).length)));
 	const largest = Math.max(1, ...[...all.values()].flat().map((d) => d.entities));
@@ -150,7 +150,7 @@ function picture(map, cluster, found) {
 					svg("path", { id: `arc-${i}`, class: "way", d: below ? `M${at(middle + half, r)}A${r},${r} 0 0 0 ${at(middle - half, r)}` : `M${at(middle - half, r)}A${r},${r} 0 0 1 ${at(middle + half, r)}` }),
 					name && svg("text", {}, svg("textPath", { href: `#arc-${i}`, startOffset: "50%" }, name)));
 			})),
-			!waiting && grid.inner > 44 && svg("g", { class: "sum" }, svg("text", { x: centre, y: centre + 2 }, count(memory.homes.size)), svg("text", { x: centre, y: centre + 20, class: "unit" }, "shards")),
+			!waiting && grid.inner > 44 && svg("g", { class: "sum" }, svg("text", { x: centre, y: centre + 2 }, count(memory.homes.size)), svg("text", { x: centre, y: centre + 20, class: "unit" }, memory.homes.size === 1 ? "shard" : "shards")),
 			svg("g", {}, seeds)),
 		h("p", { class: "soft" }, each > 1 ? `Each dot stands for up to ${plural(each, "shard")}.` : "Each dot is a shard.", " The more entities it has, the larger it is. Those that have just moved are coloured", waiting ? ", and those in the middle have no host." : "."),
 	];
