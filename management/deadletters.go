@@ -3,10 +3,12 @@ package management
 import (
 	"net/http"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
@@ -92,20 +94,54 @@ func (l *deadLetterLog) latest(limit int) (all []adminapi.DeadLetter, skipped ui
 	return l.ring.latest(limit), l.skipped
 }
 
-func (l *deadLetterLog) list(w http.ResponseWriter, r *http.Request) {
+// deadLettersHandler serves the dead letters of this node, together with the other nodes that they concern.
+type deadLettersHandler struct {
+	cl      *cluster.Cluster
+	log     *deadLetterLog
+	history *eventHistory
+}
+
+// causedByFailures lists the reasons that the failure of a member can cause.
+var causedByFailures = []string{
+	actor.DropUnreachable.String(), actor.DropQuarantined.String(), actor.DropConnectionLost.String(),
+	actor.DropBufferFull.String(), actor.DropBackpressure.String(),
+}
+
+func (h deadLettersHandler) list(w http.ResponseWriter, r *http.Request) {
 	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	body := adminapi.DeadLetters{Counts: map[string]uint64{}}
+	body := adminapi.DeadLetters{Counts: map[string]uint64{}, Towards: h.towards()}
 	for reason := actor.DropStopped; reason <= actor.DropOverloaded; reason++ {
-		if n := l.sys.Dropped(reason); n > 0 {
+		if n := h.cl.System().Dropped(reason); n > 0 {
 			body.Counts[reason.String()] = n
 		}
 	}
-	body.Letters, body.Skipped = l.latest(limit)
+	body.Letters, body.Skipped = h.log.latest(limit)
+	failures := h.history.failures()
+	for i, l := range body.Letters {
+		if slices.Contains(causedByFailures, l.Reason) {
+			body.Letters[i].FailedNode = failures.around(l.Time)
+		}
+	}
 	writeJSON(w, http.StatusOK, body)
+}
+
+// towards counts the messages that remoting has dropped, by reason and by the node that they were meant
+// for. Unlike the list of dead letters, it includes the messages of Troupe's own protocols.
+func (h deadLettersHandler) towards() map[string]map[string]uint64 {
+	all := map[string]map[string]uint64{}
+	for _, peer := range h.cl.Remote().PeerStats() {
+		for reason, n := range peer.Dropped {
+			if all[reason.String()] == nil {
+				all[reason.String()] = map[string]uint64{}
+			}
+			all[reason.String()][peer.Addr] += n
+		}
+	}
+	return all
 }
 
 func serveReasons(w http.ResponseWriter, _ *http.Request) {

@@ -208,7 +208,7 @@ func (h detailsHandler) reminders(ctx context.Context, q entityQuery) (adminapi.
 	list := component.ReminderListerOf(h.cl.System(), q.typ)
 	if list == nil {
 		if region := regionNamed(h.cl.System(), q.typ); region != nil && !h.hosts(region) {
-			return body, fmt.Errorf("%s can't host the type, so it doesn't know the reminders; ask an updated member that can", h.cl.Self().Addr)
+			return body, fmt.Errorf("%s can't host the type, so it doesn't know the reminders; ask a member that can, or start one with the type's role", h.cl.Self().Addr)
 		}
 		return body, nil
 	}

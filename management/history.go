@@ -2,7 +2,9 @@ package management
 
 import (
 	"net/http"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -51,6 +53,36 @@ func (h *eventHistory) add(e adminapi.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ring.add(adminapi.RecordedEvent{Time: now.UTC(), Event: e})
+}
+
+// failureEvents are the events in which a member became unreachable or was downed.
+type failureEvents []adminapi.RecordedEvent
+
+func (h *eventHistory) failures() failureEvents {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.DeleteFunc(h.ring.latest(maxRing), func(e adminapi.RecordedEvent) bool {
+		return e.Member == nil || e.Type != "UnreachableMember" && e.Type != "MemberDowned"
+	})
+}
+
+// Messages are lost from the moment of a failure, which is some seconds before it is noticed, until the
+// member's work has moved and the messages that waited for it have been given up.
+const (
+	lostBeforeFailure = 10 * time.Second
+	lostAfterFailure  = time.Minute
+)
+
+// around returns the address of the member whose failure is nearest to the time at which a message was
+// lost, or "" if no failure is near enough to explain the loss.
+func (all failureEvents) around(lost time.Time) (addr string) {
+	nearest := lostAfterFailure
+	for _, e := range all {
+		if after := lost.Sub(e.Time); after >= -lostBeforeFailure && after.Abs() <= nearest {
+			addr, nearest = addressOf(e.Member.Node), after.Abs()
+		}
+	}
+	return addr
 }
 
 func (h *eventHistory) list(w http.ResponseWriter, r *http.Request) {

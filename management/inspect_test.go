@@ -272,6 +272,7 @@ func TestInspectingAnActorReturnsItsStateOrWhyItCannotBeShown(t *testing.T) {
 func TestDeadLettersAreListedNewestFirstAndAFloodIsRateLimited(t *testing.T) {
 	type body struct {
 		Counts  map[string]uint64
+		Towards map[string]map[string]uint64
 		Letters []struct {
 			Time                      time.Time
 			Reason, Message, To, From string

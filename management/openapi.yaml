@@ -841,6 +841,7 @@ components:
       required: [counts, letters, skipped]
       properties:
         counts: {type: object, additionalProperties: {type: integer}}
+        towards: {type: object, description: "For each reason, how many were on their way to each other node", additionalProperties: {type: object, additionalProperties: {type: integer}}}
         letters:
           type: array
           items:
@@ -854,6 +855,7 @@ components:
               from: {type: string}
               toDescription: {type: string, description: "The receiver in words, if it is an ask or a temporary receiver that has ended. The wording may change"}
               fromDescription: {type: string, description: "The sender in words, as in toDescription"}
+              failedNode: {type: string, description: "The member that failed at about that time, if that can cause the reason"}
         skipped: {type: integer}
     Region:
       type: object

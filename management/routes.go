@@ -126,7 +126,7 @@ func (d *dependencies) nodeRoutes() routeTable {
 		nodeRoute(serversPath, handlers{get: serversHandler{d.cl, d.peers, d.cfg}.list}),
 		nodeRoute("/api/v1/figures", handlers{get: nodes.figures}),
 		nodeRoute("/api/v1/events", handlers{get: d.history.list}),
-		nodeRoute("/api/v1/dead-letters", handlers{get: d.deadLetters.list}),
+		nodeRoute("/api/v1/dead-letters", handlers{get: deadLettersHandler{d.cl, d.deadLetters, d.history}.list}),
 		clusterRoute("/api/v1/dead-letter-reasons", handlers{get: serveReasons}),
 		nodeRoute("/api/v1/log", handlers{get: d.log.list}),
 		clusterRoute("/api/v1/log/live", handlers{get: d.inRealTime(liveLogHandler{d.cl, d.peers, d.slots}.tail)}),

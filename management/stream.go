@@ -35,6 +35,7 @@ func (s streamSlots) release() { <-s }
 // stream writes text to w, followed by each string received from texts and by periodic keep-alive
 // comments. It returns when texts is closed, ctx is done or a write fails.
 func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-chan string) {
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would otherwise hold the events back
 	control := http.NewResponseController(w)
 	ticks := time.Tick(keepAliveInterval)
 	for {

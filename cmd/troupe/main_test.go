@@ -206,8 +206,8 @@ func TestFollowPrintsLogsAndDeadLettersUntilTheNodeStopsOrRefuses(t *testing.T) 
 }
 
 func TestDeadLettersShowAsksInWordsButPrintRefsAsNames(t *testing.T) {
-	const letters = `{"counts":{"late reply":7,"actor stopped":1,"of a later release":1},"letters":[
-		{"time":"2026-01-02T03:04:06Z","reason":"late reply","message":"int","to":"/temp/1","toDescription":"an ask that has ended"},
+	const letters = `{"counts":{"late reply":7,"actor stopped":1,"of a later release":1},"towards":{"late reply":{"b:1":4}},"letters":[
+		{"time":"2026-01-02T03:04:06Z","reason":"late reply","message":"int","to":"/temp/1","toDescription":"an ask that has ended","failedNode":"c:1"},
 		{"time":"2026-01-02T03:04:05Z","reason":"actor stopped","message":"int","to":"/user/a","from":"/temp/2","fromDescription":"an ask"},
 		{"time":"2026-01-02T03:04:04Z","reason":"late reply","message":"int","to":"/temp/3","from":"/user/b"}]}`
 	run := func(command string) string {
@@ -223,7 +223,8 @@ func TestDeadLettersShowAsksInWordsButPrintRefsAsNames(t *testing.T) {
 	}
 	table := run("troupe deadletters")
 	late := adminapi.ReasonNamed("late reply")
-	require.Regexp(t, `late reply +7 +`+late.Meaning+`\s+`+late.Advice, table)
+	require.Regexp(t, `late reply +7 +`+late.Meaning+`\s+`+late.Advice+`\s+4 of them were meant for b:1`, table)
+	require.Regexp(t, `(?m)an ask that has ended +c:1$`, table)
 	require.Regexp(t, `of a later release +1 +This release doesn't know`, table)
 	require.Contains(t, table, "This is a sample: 3 of 9 dead letters.")
 	require.Regexp(t, `(?m)int +an ask that has ended\b`, table)

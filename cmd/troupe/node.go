@@ -40,15 +40,18 @@ func deadLetters(c *call, _ []string) error {
 		reason := adminapi.ReasonNamed(name)
 		counts.add(name, all.Counts[name], reason.Meaning)
 		counts.add("", "", reason.Advice)
+		for _, node := range slices.Sorted(maps.Keys(all.Towards[name])) {
+			counts.add("", "", fmt.Sprintf("%d of them were meant for %s.", all.Towards[name][node], node))
+		}
 		total += all.Counts[name]
 	}
 	if err := counts.print(c.out); err != nil || len(all.Letters) == 0 {
 		return err
 	}
 	latest.add("")
-	latest.add("TIME", "REASON", "MESSAGE", "TO", "FROM")
+	latest.add("TIME", "REASON", "MESSAGE", "TO", "FROM", "FAILED NODE")
 	for _, l := range all.Letters {
-		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, cmp.Or(l.ToDescription, l.To), cmp.Or(l.FromDescription, l.From))
+		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, cmp.Or(l.ToDescription, l.To), cmp.Or(l.FromDescription, l.From), l.FailedNode)
 	}
 	if listed := uint64(len(all.Letters)); listed < total {
 		latest.add(fmt.Sprintf("This is a sample: %d of %d dead letters. Those of Troupe's own protocols are never listed.", listed, total))
@@ -80,12 +83,16 @@ func (c *call) followDeadLetters(path string) error {
 	}
 }
 
+// onlyOneNode follows a list that could be taken for that of the whole cluster.
+const onlyOneNode = "This covers one node. To ask another, add -member ADDRESS."
+
 func askCycles(c *call, _ []string) error {
 	return show(c, "/api/v1/ask-cycles", func(all adminapi.AskCycles, t *table) {
 		t.add("TIME", "EACH ASKS THE NEXT")
 		for _, x := range all.AskCycles {
 			t.add(x.Time.Format(time.RFC3339), x.Way)
 		}
+		t.add(onlyOneNode)
 	})
 }
 
@@ -105,6 +112,7 @@ func slowTurns(c *call, _ []string) error {
 		t.add(x.Time.Format(time.RFC3339), x.For, x.Actor, x.Message)
 		t.name(x.Actor)
 	}
+	t.add(onlyOneNode)
 	latest := slices.IndexFunc(all.SlowTurns, func(x adminapi.SlowTurn) bool { return x.Stack != "" })
 	if err := c.print(&t); err != nil || latest < 0 || c.output == "name" {
 		return err

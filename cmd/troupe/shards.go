@@ -161,5 +161,6 @@ func shardBusiest(c *call, _ []string) error {
 			t.add("The entities with the most waiting messages:")
 			list(b.Backlogs)
 		}
+		t.add(onlyOneNode)
 	})
 }

@@ -55,6 +55,7 @@ async function request(path, query, options) {
 		body = JSON.parse(text);
 	} catch {
 		// The body isn't JSON; it may be a proxy's error page.
+		if (answer.status >= 502) throw noAnswer();
 	}
 	throw new Refused(answer.status, body.detail ?? body.message ?? `The request has failed with status ${answer.status}.`);
 }
@@ -87,11 +88,11 @@ export const unless = (statuses, otherwise) => (error) => {
 export const nodesMax = 24;
 
 // getFromEach sends a GET request to the node in query.node, or else to the first nodesMax nodes. It
-// returns their bodies, each with its node, and the nodes that have failed. It throws if the only
-// node fails, or the one that serves this page, because nothing is known then.
+// returns their bodies, each with its node and its time of arrival, and the nodes that have failed.
+// It throws if the only node fails, or the one that serves this page, because nothing is known then.
 export async function getFromEach(path, parameters, { cluster, query, signal }) {
 	const nodes = query.node ? [query.node] : cluster.nodes.slice(0, nodesMax), unasked = [];
-	const answers = await Promise.all(nodes.map((node) => get(path, { ...parameters, node }, signal).then((body) => ({ ...body, node }), (error) => {
+	const answers = await Promise.all(nodes.map((node) => get(path, { ...parameters, node }, signal).then((body) => ({ ...body, node, at: Date.now() }), (error) => {
 		if (query.node || !error.status || error.status === 401) throw error;
 		unasked.push({ node, error: error.message });
 	})));

@@ -42,6 +42,7 @@ const oldAfter = 8500;
 const retryAfter = 1; // seconds until a failed refresh is repeated
 
 let cluster = null; // cluster membership, as returned by loadCluster
+let known = null; // the last membership that included the serving node, which forgets the others when it is downed
 let isLive = false; // whether the event stream is connected
 let shown = null; // the URL fragment and the time of the data that the page shows, as { hash, at }
 let trouble = null; // why the last refresh has failed, as { cause, isNodeLost }
@@ -59,10 +60,10 @@ const pageName = () => (Object.hasOwn(pages, route().name) ? route().name : "ove
 function outdated() {
 	if (trouble) return { ...trouble, since: shown?.at };
 	if (Date.now() - (shown?.at ?? visit.began) < oldAfter) return null;
-	return { since: shown?.at, cause: "The node hasn't answered yet. It, or a member that it asks, may be frozen or overloaded.", isNodeLost: true };
+	return { since: shown?.at, cause: "The answer is overdue, so a node may be frozen or overloaded.", isNodeLost: !isLive };
 }
 
-const frame = () => drawBar({ pages, name: pageName(), cluster, isLive, outdated: outdated(), signOut });
+const frame = () => drawBar({ pages, name: pageName(), cluster, known, isLive, outdated: outdated(), signOut });
 
 function draw(page, context, elements) {
 	patch(main, elements);
@@ -82,6 +83,7 @@ async function look() {
 	try {
 		if (page !== signin) {
 			context.cluster = cluster = await loadCluster(signal);
+			if (cluster.isMember) known = cluster;
 			learnServers(cluster, soon, listening.signal);
 		}
 		const data = await page.load(context);
@@ -110,7 +112,7 @@ function fail(page, context, error) {
 	trouble = { cause: isRemoved ? `${node} is no member of the cluster.` : sentence(error.message), isNodeLost: !context.cluster || error.status === 0 };
 	if (isRemoved || shown?.hash !== location.hash) shown = null;
 	if (page.failed) draw(page, context, page.failed(context));
-	else if (!shown) patch(main, noData(page.title, { ...context, cluster }));
+	else if (!shown) patch(main, noData(page.title, { ...context, cluster }, !trouble.isNodeLost && page !== overview));
 }
 
 // soon requests a refresh in 100 ms, so that a burst of events causes only one. It lets a refresh in
@@ -133,7 +135,9 @@ function listen() {
 		isLive = !error;
 		frame();
 	};
-	follow("cluster/domain-events", {}, soon, changed, listening.signal);
+	// A request to a frozen member can last for many seconds, but a new one fails at once.
+	const heard = ({ type }) => (isLoading && ["UnreachableMember", "MemberDowned"].includes(type) ? look() : soon());
+	follow("cluster/domain-events", {}, heard, changed, listening.signal);
 }
 
 // leave ends the page's work in the background.
@@ -149,6 +153,7 @@ function beginVisit(refusal) {
 }
 
 function signIn(value) {
+	if (!/^\P{Cc}+$/u.test(value)) return signOut("A token can't be blank, or contain control characters.");
 	token.set(value);
 	beginVisit();
 	shown = null;
@@ -160,7 +165,7 @@ function signOut(why) {
 	token.forget();
 	beginVisit(why);
 	if (cluster) patch(main); // the cluster's data mustn't stay while the sign-in page loads
-	[cluster, shown, trouble] = [null, null, null];
+	[cluster, known, shown, trouble] = [null, null, null, null];
 	listen();
 	frame();
 	look();

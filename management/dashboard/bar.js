@@ -32,13 +32,15 @@ function others(cluster) {
 		listed.length > othersMax && ` and ${count(listed.length - othersMax)} more`);
 }
 
-// warning says that the page is outdated, since when and why.
-function warning({ since, cause, isNodeLost }, cluster) {
+// warning says why the page doesn't show the cluster's present state. If the node is the cause, it offers
+// the members of known.
+function warning(outdated, known) {
+	const { since, cause, isNodeLost = true } = outdated ?? {};
+	const [what, why] = !outdated ? ["This node is in no cluster.", "The page shows only this node, and knows nothing about the others."]
+		: [since ? ["This data is old. It is from ", h("time", { datetime: new Date(since).toISOString() }, clock(since)), "."] : "There is no data.", `${cause} The page keeps trying.`];
 	return h("div", { class: "outdated", role: "alert" },
-		h("p", { class: "state" }, mark("bad"), h("span", {},
-			h("strong", {}, since ? ["This data is old. It is from ", h("time", { datetime: new Date(since).toISOString() }, clock(since)), "."] : "There is no data."),
-			" ", cause, " The page keeps trying.")),
-		isNodeLost && cluster && others(cluster));
+		h("p", { class: "state" }, mark("bad"), h("span", {}, h("strong", {}, what), " ", why)),
+		isNodeLost && known && others(known));
 }
 
 // showPlace scrolls the list of pages, which is a single line on a phone, to the current page's
@@ -53,21 +55,23 @@ let drawn; // the argument of the last call of drawBar
 
 // drawBar updates the bar and the document's title. outdated is null while the page is current.
 export function drawBar(state) {
-	const { pages, name, cluster, isLive, outdated, signOut } = drawn = state;
+	const { pages, name, cluster, known, isLive, outdated, signOut } = drawn = state;
+	const isAlone = Boolean(cluster && !cluster.isMember);
 	const title = (outdated ? "Not current · " : "") + (cluster ? `${pages[name].title} · ${cluster.name}` : "Troupe");
 	if (document.title !== title) document.title = title;
 	document.documentElement.dataset.theme = theme();
 	document.body.classList.toggle("old", Boolean(outdated));
-	const [sign, liveness] = outdated ? ["bad", "Not current"] : isLive ? ["good", "Live"] : ["gone", "Connecting"];
+	document.body.classList.toggle("alone", isAlone);
+	const [sign, liveness] = outdated ? ["bad", "Not current"] : isAlone ? ["bad", "No cluster"] : isLive ? ["good", "Live"] : ["gone", "Connecting"];
 	const before = bar.querySelector("[aria-current]");
 	patch(bar,
 		h("a", { class: "brand", href: "#overview" }, h("img", { src: "icon.svg", alt: "" }), h("span", {}, cluster?.name ?? "Troupe")),
 		cluster && h("nav", { "aria-label": "Pages" }, Object.entries(pages).map(([key, page]) =>
 			h("a", { href: "#" + key, "aria-current": key === name ? "page" : undefined }, page.title))),
 		h("div", { class: "tools" },
-			cluster && h("span", { class: "live", role: "status" }, mark(sign), liveness),
+			cluster && h("span", { class: "live", role: "status", title: isLive ? undefined : "The stream of events hasn't connected. A proxy must not buffer it." }, mark(sign), liveness),
 			h("button", { type: "button", class: "quiet", onclick: nextTheme, "aria-label": `Colours: ${themes[theme()]}`, title: `Colours: ${themes[theme()]}` }, moon()),
 			token.get() && h("button", { type: "button", class: "quiet", onclick: () => signOut() }, "Sign out")),
-		outdated && warning(outdated, cluster));
+		(outdated || isAlone) && warning(outdated, known));
 	if (bar.querySelector("[aria-current]") !== before) showPlace();
 }

@@ -13,13 +13,14 @@ export async function loadCluster(signal) {
 		name: body.selfNode.match(/([^/]*)@/)[1],
 		self: address(body.selfNode), leader: address(body.leader ?? ""), oldest: address(body.oldest ?? ""),
 		oldestPerRole: Object.fromEntries(Object.entries(body.oldestPerRole).map(([role, node]) => [role, address(node)])),
+		isMember: members.some((m) => m.address === address(body.selfNode) && !["Down", "Removed"].includes(m.status)),
 		members, nodes, unreachable, short: shortener(nodes),
 		inOtherZones: (body.otherZones ?? []).flatMap((z) => z.members.map((m) => address(m.node))),
 	};
 }
 
-// isGone reports whether node is no member of any zone.
-export const isGone = (cluster, node) => !cluster.nodes.includes(node) && !cluster.inOtherZones.includes(node);
+// isGone reports whether node is known to be no member of any zone. A node outside the cluster can't tell.
+export const isGone = (cluster, node) => cluster.isMember && !cluster.nodes.includes(node) && !cluster.inOtherZones.includes(node);
 
 // servers maps each member's address to its management server, as far as that is known. The map is
 // filled while the node works, because it is needed when the node no longer answers.
@@ -36,7 +37,7 @@ export async function learnServers(cluster, changed, signal) {
 	const answer = await get("api/v1/servers", {}, signal).catch(() => null); // the page's own requests report a failure
 	learnt = { members, until: !answer ? 0 : answer.unasked.length > 0 ? Date.now() + retryAfter : Infinity };
 	if (!answer) return;
-	for (const node of servers.keys()) if (!cluster.nodes.includes(node)) servers.delete(node);
+	for (const node of servers.keys()) if (isGone(cluster, node)) servers.delete(node);
 	for (const server of answer.servers) servers.set(server.node, server);
 	changed();
 }

@@ -75,5 +75,6 @@ export function unescaped(name) {
 	}
 }
 
-// readable decodes the names in an actor's path or ref, and removes a ref's scheme and system.
-export const readable = (ref) => ref.replace(/^\w+:\/\/(?:[^@/]*@|[^/]*)/, "").split("/").map((name) => visibly(unescaped(name) ?? name)).join("/");
+// readable decodes the names in an actor's path or ref, and removes a ref's scheme and system. It also
+// removes the address from an entity's ref, because that is the sender's and not the host's.
+export const readable = (ref) => ref.replace(/^\w+:\/\/(?:[^/]*(?=\/sharding\/)|[^@/]*@|[^/]*)/, "").split("/").map((name) => visibly(unescaped(name) ?? name)).join("/");

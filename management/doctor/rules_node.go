@@ -48,7 +48,7 @@ var nodeRules = []rule{
 			}
 			return fmt.Sprintf("the database has %d of at most %d connections open", usage.Open, usage.Limit)
 		}},
-	{"not-ready", true, "follow the advice in the finding; docs/operate/troubleshoot.md has more", func(f *facts) string {
+	{"not-ready", true, "remove the cause that is named, or restart the node if it was declared dead; docs/operate/troubleshoot.md has more", func(f *facts) string {
 		failed := f.checks
 		switch {
 		case f.shutdown != "":

@@ -63,6 +63,9 @@ type DeadLetter struct {
 	// such as "an ask that has ended". They are empty for other refs, and on nodes before 0.10.
 	ToDescription   string `json:"toDescription,omitempty"`
 	FromDescription string `json:"fromDescription,omitempty"`
+	// FailedNode is the member that failed at about that time, if a member's failure can cause the
+	// reason. The ref of an entity or a singleton doesn't name the node that hosted it.
+	FailedNode string `json:"failedNode,omitempty"`
 }
 
 // DeadLetters summarises the dead letters of a node.
@@ -70,6 +73,9 @@ type DeadLetters struct {
 	// Counts is the number of dead letters for each reason since the node started, including the
 	// messages of Troupe's own protocols.
 	Counts map[string]uint64 `json:"counts"`
+	// Towards has, for each reason, the number of those dead letters that were on their way to each
+	// other node. It is missing in the response of a node of 0.10.
+	Towards map[string]map[string]uint64 `json:"towards"`
 	// Letters holds the most recent dead letters, newest first.
 	Letters []DeadLetter `json:"letters"`
 	// Skipped is the number of dead letters that weren't recorded, because too many occurred in one

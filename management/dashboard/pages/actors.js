@@ -5,7 +5,7 @@ import { get, unless } from "../api.js";
 import { h, mark, stated, table } from "../dom.js";
 import { count, plural, rate, readable, seconds } from "../format.js";
 import { go } from "../route.js";
-import { entityHref, entityOf, nodePicker, rowLink } from "./parts.js";
+import { entityHref, entityOf, nodePicker, rowLink, withRefs } from "./parts.js";
 
 export const title = "Actors";
 export const every = 3;
@@ -39,9 +39,11 @@ export async function load({ cluster, query, signal }) {
 	if (node !== at.node) [node, open, handled, seen, shown] = [at.node, new Map([["/user", step]]), new Map(), 0, undefined];
 	if (query.path !== shown) reveal((shown = query.path));
 	const first = seen === 0;
-	const [list, detail] = await Promise.all([query.sort ? get("api/v1/actors", { ...at, sort: query.sort, limit: 50 }, signal) : tree(at, signal), query.path && inspect(query.path, at, signal)]);
+	const listing = query.sort ? get("api/v1/actors", { ...at, sort: query.sort, limit: 50 }, signal) : tree(at, signal);
+	// The time is taken at once, because the inspection of a busy actor may take seconds.
+	const [list, detail] = await Promise.all([listing.then((body) => ({ ...body, at: Date.now() })), query.path && inspect(query.path, at, signal)]);
 	const rows = query.sort ? list.actors.filter((a) => a[ranked[query.sort]] > 0) : list.actors;
-	speeds(rows);
+	speeds(rows, list.at);
 	return { first, rows, total: list.total, detail };
 }
 
@@ -68,16 +70,16 @@ async function tree(at, signal) {
 }
 
 // speeds sets each row's speed to the actor's messages per second since the last refresh.
-function speeds(rows) {
-	const time = (Date.now() - seen) / 1000;
+function speeds(rows, now) {
+	const time = (now - seen) / 1000;
 	for (const row of rows) {
 		const before = handled.get(row.path);
 		if (before && !row.missing) row.speed = Math.max(0, row.processed - before.processed) / time;
-		row.since = row.speed === 0 && row.busy ? before.since : Date.now();
-		row.stalled = Date.now() - row.since >= 5000;
+		row.since = row.speed === 0 && row.busy ? before.since : now;
+		row.stalled = now - row.since >= 5000;
 	}
 	handled = new Map(rows.map((r) => [r.path, r]));
-	seen = Date.now();
+	seen = now;
 }
 
 function toggle(path, look) {
@@ -124,7 +126,7 @@ function detail(actor, { query }) {
 	return h("aside", { class: "card", "aria-label": "One actor" },
 		h("div", { class: "head" }, h("h2", {}, h("code", {}, readable(query.path))), h("button", { type: "button", class: "quiet", onclick: () => go({ path: undefined }) }, "Close")),
 		entity && h("a", { href: entityHref(entity) }, "Show the entity, with its stored state"),
-		actor.error ? h("p", {}, stated("warn", actor.error)) : [
+		actor.error ? h("p", {}, stated("warn", withRefs(actor.error))) : [
 			h("dl", { class: "pairs" }, pair("Type", h("code", {}, actor.type || "restarting")), pair("Waiting", count(actor.waiting)), actor.oldestSeconds > 0 && pair("Oldest", seconds(actor.oldestSeconds)), pair("Handled", count(actor.processed)),
 				pair("Restarts", count(actor.restarts)), pair("Stashed", count(actor.stashed)), pair("Timers", count(actor.timers)), pair("Watches", count(actor.watching)), pair("Watched by", count(actor.watchers))),
 			actor.stateError && h("p", {}, stated("warn", actor.stateError)),

@@ -58,7 +58,7 @@ export function view({ unasked, entities, shards, backlogs, turns }, context) {
 	return [
 		h("h1", {}, "Busiest"),
 		missing(unasked), leftOut(context),
-		loads("Most messages waiting", entity, backlogs, none("No message waits for an entity.", unasked), cluster),
+		loads("Most messages waiting", entity, backlogs, none("No message waits in the mailbox of an entity. Overview reports those that wait for a host.", unasked), cluster),
 		h("div", { class: "pair" },
 			loads("Busiest entities", entity, entities, idle, cluster),
 			loads("Busiest shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, idle, cluster)),

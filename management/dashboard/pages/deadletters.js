@@ -10,18 +10,24 @@ export const title = "Dead letters";
 export const every = 1;
 
 const rowsMax = 200;
+const towardsMax = 5;
 let explained; // the explanation of each reason, by its name
 
 export async function load(context) {
 	explained ??= new Map((await get("api/v1/dead-letter-reasons", {}, context.signal)).reasons.map((r) => [r.name, r]));
 	const { answers, unasked } = await getFromEach("api/v1/dead-letters", { limit: context.query.node ? 1000 : 200 }, context);
-	const counts = new Map();
-	for (const a of answers) for (const [reason, n] of Object.entries(a.counts)) counts.set(reason, (counts.get(reason) ?? 0) + n);
 	return {
 		unasked,
-		reasons: [...counts].map(([key, total]) => ({ ...explained.get(key), key, total })).sort((a, b) => b.total - a.total),
+		reasons: totals(answers.map((a) => a.counts)).map(([key, total]) => ({ ...explained.get(key), key, total, towards: totals(answers.map((a) => a.towards?.[key] ?? {})) })),
 		groups: group(answers.flatMap((a) => a.letters.map((l) => ({ ...l, node: a.node, ...otherEnd(l, a.node) })))),
 	};
+}
+
+// totals adds up objects of counts, and returns [name, count] pairs, largest first.
+function totals(all) {
+	const sums = new Map();
+	for (const [name, n] of all.flatMap(Object.entries)) sums.set(name, (sums.get(name) ?? 0) + n);
+	return [...sums].sort(([, a], [, b]) => b - a);
 }
 
 // otherEnd returns the other node that a dead letter involves, if node, which has recorded it, was
@@ -36,21 +42,31 @@ function otherEnd({ to, from = "" }, node) {
 function group(letters) {
 	const groups = new Map();
 	for (const l of letters.sort((a, b) => Date.parse(b.time) - Date.parse(a.time))) {
-		const key = [l.reason, l.message, l.toDescription ?? l.to, l.node, l.other].join(" ");
+		const key = [l.reason, l.message, l.toDescription ?? l.to, l.node, l.other, l.failedNode].join(" ");
 		if (!groups.has(key)) groups.set(key, { ...l, key, times: 0 });
 		groups.get(key).times++;
 	}
 	return [...groups.values()].slice(0, rowsMax);
 }
 
-// where renders the nodes of a dead letter, and marks the other node if it has failed.
-function where({ node, other, isOutgoing }, cluster) {
-	const own = h("code", {}, cluster.short(node));
-	if (!other) return ["on ", own];
-	const failure = isGone(cluster, other) ? "removed" : cluster.unreachable.has(other) && "unreachable";
-	const far = [h("code", {}, failure ? other : cluster.short(other)), failure && h("span", { class: "tag" }, mark("warn"), " ", failure)];
-	return isOutgoing ? [own, " → ", far] : [far, " → ", own];
+// member renders a node's address, and marks the node if it has failed.
+function member(node, cluster) {
+	const failure = isGone(cluster, node) ? "removed" : cluster.unreachable.has(node) && "unreachable";
+	return [h("code", {}, node), failure && h("span", { class: "tag" }, mark("warn"), " ", failure)];
 }
+
+// where renders the nodes of a dead letter.
+function where({ node, other, isOutgoing, failedNode }, cluster) {
+	const own = h("code", {}, cluster.short(node));
+	if (other) return isOutgoing ? [own, " → ", member(other, cluster)] : [member(other, cluster), " → ", own];
+	return ["on ", own, failedNode && [", around the failure of ", member(failedNode, cluster)]];
+}
+
+// meaning explains a reason, and names the nodes for which most of its messages were meant.
+const meaning = (reason, cluster) => [
+	reason.meaning ?? "Only a node of a newer release can explain it.",
+	reason.towards.slice(0, towardsMax).map(([node, n]) => h("p", {}, `${count(n)} for `, member(node, cluster))),
+];
 
 export function view({ reasons, groups, unasked }, context) {
 	const { cluster, query } = context;
@@ -61,7 +77,7 @@ export function view({ reasons, groups, unasked }, context) {
 		total === 0 ? h("p", {}, none(`Until ${clock(Date.now())}, ${query.node ? "this node" : "the present members"} had counted no dead letter.`, unasked)) : [
 			h("section", {}, h("h2", {}, query.node ? "Since the node's start" : "Since the start of the present members"), table("Reasons", [
 				{ head: "Reason", class: "first", cell: (r) => [h("strong", {}, count(r.total)), " ", r.key] },
-				{ head: "Meaning", class: "long", cell: (r) => r.meaning ?? "Only a node of a newer release can explain it." },
+				{ head: "Meaning", class: "long", cell: (r) => meaning(r, cluster) },
 				{ head: "What to do", class: "long", cell: (r) => r.advice ?? "Open the dashboard of such a node." },
 			], reasons, "", "reasons")),
 			h("section", {}, h("h2", {}, "Latest"),

@@ -5,7 +5,7 @@ import { changes } from "../changes.js";
 import { h, stated, table } from "../dom.js";
 import { count, moment, plural, visibly } from "../format.js";
 import { go, hrefOf } from "../route.js";
-import { entityLink, entityOf, entityPath } from "./parts.js";
+import { entityLink, entityOf, entityPath, withRefs } from "./parts.js";
 
 export const title = "Entity";
 export const every = 4;
@@ -86,7 +86,7 @@ function finder({ look, visit }) {
 
 function host({ type, id, shard, host: { node, actor, error } }) {
 	const where = h("code", {}, node);
-	if (error) return stated("warn", node ? ["On ", where, ": "] : "The host is unknown: ", error);
+	if (error) return stated("warn", node ? ["On ", where, ": "] : "The host is unknown: ", withRefs(error));
 	if (!actor) return stated("gone", node ? [`Doesn't run. Its shard ${shard} is on `, where] : `Doesn't run, and its shard ${shard} has no host`);
 	const link = h("a", { href: hrefOf("actors", { node, path: actor.path }), "aria-label": `The actor of ${type} ${id}` }, "Actor");
 	return stated("good", "Runs on ", where, ` in shard ${shard}, with ${plural(actor.waiting, "message")} waiting · `, link);

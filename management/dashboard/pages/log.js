@@ -38,7 +38,7 @@ function listen({ query, staying, soon }) {
 	const changed = (error) => {
 		if (error && !now.error && now.lines.length > 0) add([{ time: now.lines[0].time, gap: "The connection broke here, so lines may be missing." }]);
 		if (!error) [earlier, now.silent] = [new Set(now.lines.map(identity)), {}];
-		now.error = error;
+		[now.error, now.isConnected] = [error, !error];
 		soon();
 	};
 	follow("api/v1/log/live", { node: query.node, level: query.level, logger: query.logger, text: query.text }, heard, changed, staying);
@@ -59,7 +59,8 @@ async function refreshLevels(now, { cluster, query, staying, soon }) {
 export function load(context) {
 	if (stream.staying !== context.staying) listen(context);
 	const { node } = context.query;
-	if (stream.error) throw stream.error;
+	// The node has just answered another request, so a stream that gets no answer has another cause.
+	if (stream.error) throw stream.error.status ? stream.error : new Refused(502, "The stream of log lines doesn't arrive. A proxy must not buffer it.");
 	if (node && stream.silent[node]) throw new Refused(502, stream.silent[node]);
 	if (node && isGone(context.cluster, node)) throw new Refused(404, "there is no member " + node);
 	refreshLevels(stream, context);
@@ -130,7 +131,7 @@ function switches(all, context) {
 	const ofNode = (n) => levelForm(`Level of ${n.node}`, n.level, ({ level }) => change([n.node], "", level, context));
 	return [
 		table("Levels of the nodes", [
-			{ head: "Node", class: "first", cell: (n) => h("code", {}, n.node) },
+			{ head: "Node", class: "first", cell: (n) => h("code", { title: n.node }, context.cluster.short(n.node)) },
 			{ head: "Level", class: "n", cell: (n) => n.level.toLowerCase() },
 			changeable.length > 0 && { head: "Change", class: "n", cell: (n) => may(n) && ofNode(n) },
 		].filter(Boolean), all.nodes, "Unknown: no node has answered.", "plain"),
@@ -144,7 +145,7 @@ function switches(all, context) {
 	];
 }
 
-export function view({ levels: all, lines, silent }, context) {
+export function view({ levels: all, lines, silent, isConnected }, context) {
 	const { refusal } = context.visit;
 	return [
 		h("div", { class: "head" }, h("h1", {}, "Log"), nodePicker(context, "All nodes")),
@@ -152,7 +153,7 @@ export function view({ levels: all, lines, silent }, context) {
 		h("div", { class: "split" },
 			h("section", {}, filters(context),
 				lines.length > 0 ? h("ol", { class: "events log", "aria-label": "Log, newest first" }, lines.map((l) => line(l, context)))
-					: h("p", { class: "soft" }, "Nothing so far. Warnings and errors are kept; other lines appear here from now on.")),
+					: h("p", { class: "soft" }, isConnected ? "Nothing so far. Warnings and errors are kept; other lines appear here from now on." : "Connecting to the log.")),
 			h("section", {}, h("h2", {}, "Log levels"),
 				refusal && h("p", { class: "notice", role: "alert" }, refusal),
 				all ? switches(all, context) : h("p", { class: "soft" }, "Loading"))),

@@ -9,22 +9,27 @@ import { leftOut, missing } from "./parts.js";
 export const title = "Network";
 export const every = 3;
 
-let last = new Map(); // "from to" → traffic counters at the previous refresh
-let seen = 0;
+const pause = 15000; // a gap of this many ms between samples resets the rates
+let last = new Map(); // "from to" → traffic counters at the previous refresh, with their time of arrival
 
 export async function load({ cluster, signal }) {
-	const members = cluster.nodes.slice(0, nodesMax);
 	const { answers, unasked } = await getFromEach("api/v1/associations", {}, { cluster, query: {}, signal });
-	const first = Date.now() - seen > 15000;
-	const links = new Map(), time = (Date.now() - seen) / 1000;
-	for (const { node, associations } of answers) {
-		for (const a of associations) {
-			const key = `${node} ${a.node}`, before = last.get(key);
-			links.set(key, { ...a, speed: !first && before && before.uid === a.uid ? Math.max(0, a.sent - before.sent) / time : undefined, failing: before ? a.failed > before.failed || a.lost > before.lost : false });
-		}
-	}
-	[last, seen] = [links, Date.now()];
-	return { first, members, links, unasked };
+	const links = new Map(answers.flatMap(({ node, associations, at }) => associations.map((a) => {
+		const key = `${node} ${a.node}`;
+		return [key, withRate(last.get(key), { ...a, at })];
+	})));
+	const first = ![...last.values()].some((link) => Date.now() - link.at <= pause) && links.size > 0;
+	last = links;
+	return { first, members: cluster.nodes.slice(0, nodesMax), links, unasked };
+}
+
+// withRate extends a link's counters with the changes since the sample before. It uses the times at which
+// each node has answered, because a frozen member delays the end of a refresh by seconds.
+function withRate(before, after) {
+	const time = after.at - before?.at;
+	if (!(time <= pause) || before.uid !== after.uid) return after;
+	if (time < 900) return before; // too short for a rate
+	return { ...after, speed: Math.max(0, after.sent - before.sent) / (time / 1000), failing: after.failed > before.failed || after.lost > before.lost };
 }
 
 const trouble = (link) => (link.failing ? "bad" : link.queuedBytes > 1 << 20 ? "warn" : "");

@@ -4,7 +4,7 @@ import { get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
 import { bytes, capitalised, clock, count, latency, plural, rate } from "../format.js";
 import { hrefOf } from "../route.js";
-import { eventLine, none, projectionLag, projectionState, status } from "./parts.js";
+import { eventLine, none, projectionLag, projectionState, status, withRefs } from "./parts.js";
 
 export const title = "Overview";
 export const every = 2;
@@ -139,7 +139,7 @@ function headline(all, cluster) {
 function condition(c, cluster) {
 	return h("li", { key: c.key, class: c.critical ? "state critical" : "state" }, mark(c.critical ? "bad" : "warn"),
 		h("div", {},
-			h("p", {}, c.critical && h("strong", {}, "Critical: "), capitalised(c.problem)),
+			h("p", {}, c.critical && h("strong", {}, "Critical: "), withRefs(capitalised(c.problem))),
 			h("p", { class: "soft" }, [c.rule, whereOf(c, cluster), c.since && !c.setting && `since ${clock(c.since)}`].filter(Boolean).join(" · "), c.cure && [" → ", c.cure])));
 }
 

@@ -97,6 +97,9 @@ export function entityLink(name, label = visibly(name)) {
 // refLink renders a ref or a path, as a link to the entity's page if it belongs to an entity.
 export const refLink = (ref) => entityLink(ref, readable(ref));
 
+// withRefs renders a text of the node, and makes the paths of entities in it readable links.
+export const withRefs = (text) => text.split(/((?:troupe:\/\/[^/\s]*)?\/system\/sharding-[\w-]+\/\d+:[\d.]+\/[^\s/,:;()#]+)/).map((part, i) => (i % 2 ? refLink(part) : part));
+
 // rowLink renders a link that selects a row of a list, by merging change into the page's query.
 export const rowLink = (label, change, isChosen) => h("a", { href: href(change), "aria-current": isChosen ? "true" : undefined }, h("code", {}, label));
 
@@ -131,7 +134,7 @@ export function nodePicker({ cluster, query }, all) {
 }
 
 // noData renders a page whose data couldn't be loaded. The bar gives the cause.
-export function noData(title, context) {
+export function noData(title, context, offersOverview) {
 	const { cluster, query: { node } } = context;
 	const to = (name, text, query) => h("a", { href: hrefOf(name, query) }, text);
 	return [
@@ -140,7 +143,7 @@ export function noData(title, context) {
 			h("code", {}, node), " has been removed, or has never been a member, so nothing is known about it. ",
 			to("timeline", "Timeline"), " shows when it left, and ", to("shards", "Shards"), " where the entities run now. Choose another node, or ",
 			h("a", { href: href({ node: undefined, path: undefined }) }, "remove the selection"), ".",
-		] : ["This page's data is unknown. ", to("overview", "Overview"), " shows the state of the members."]),
+		] : ["This page's data is unknown. ", offersOverview && [to("overview", "Overview"), " shows the state of the members."]]),
 	];
 }
 

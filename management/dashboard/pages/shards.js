@@ -247,7 +247,7 @@ function summary(map, builtIn) {
 // unsettled says why the hosts are unknown or incomplete, and where to look.
 const unsettled = (map) => h("p", { class: "notice id", role: "status" },
 	map.error ? "The hosts of the shards are unknown, because the coordinator doesn't answer. " : "The coordinator is starting, so it may not know all shards yet. ",
-	"It runs on the oldest member with the type's role, and moves when that member leaves or has been declared dead. Shards on other members keep working meanwhile. If this lasts, look for an unreachable member on ",
+	"It runs on the oldest member with the type's role, and moves when that member leaves or has been declared dead. Shards that have a host keep working meanwhile. If this lasts, look for a missing role or an unreachable member on ",
 	h("a", { href: hrefOf("overview") }, "Overview"), ". ", map.error && h("span", { class: "soft" }, sentence(map.error)));
 
 const typePicker = (types, chosen) => h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) },

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 // crawl is the message of a site.
@@ -125,18 +126,62 @@ func TestTheHeadlineAddsUpTheLostMessagesOfAllNodes(t *testing.T) {
 
 func TestDeadLettersAreExplainedAndNameTheFailedNode(t *testing.T) {
 	t.Parallel()
-	s, b := newShop(t, "10.0.0.1", "10.0.0.2"), newBrowser(t)
-	sys := s.nodes["10.0.0.1"].System()
-	till := sys.RefAt("10.0.0.2:2551", "/user/till")
-	s.stop("10.0.0.2")
-	for range 300 { // more than the page lists
-		sys.Drop(till, add{}, actor.PID{}, actor.DropQuarantined)
-	}
-	reason := adminapi.ReasonNamed("quarantined")
+	const lost = "10.0.0.2:2551"
+	s, b := newShop(t, "10.0.0.1", "10.0.0.2", "10.0.0.3"), newBrowser(t)
+	cl, sites := s.nodes["10.0.0.1"], s.startSites()
+	till := cl.System().RefOf(actor.Location{System: "shop", Addr: lost, UID: s.nodes["10.0.0.2"].Self().UID, Path: "/user/till"})
 	b.size(1280, 800)
 	b.signIn(s.url + "/dashboard/#letters")
-	b.sees(soon, " quarantined\t"+reason.Meaning+"\t"+reason.Advice, "This is a sample: ", "10.0.0.1:2551 → 10.0.0.2:2551 removed")
+	s.reach("10.0.0.2", s.net.Cut)
+	defer s.reach("10.0.0.2", s.net.Heal) // so that it learns that it was removed
+	require.NoError(t, cl.Down(lost))
+	cl.System().Drop(sites.Ref("a").PID(), crawl{}, actor.PID{}, actor.DropUnreachable) // as if the lost node had hosted the site
+	b.sees(soon, "/sharding/site/a\tunreachable\ton 10.0.0.1, around the failure of "+lost)
+
+	// A node records only some dead letters each second, so the messages are repeated.
+	reason := adminapi.ReasonNamed("quarantined")
+	testkit.Eventually(t, patience, func() error {
+		till.Tell(add{})
+		if text := b.text(); !strings.Contains(text, "quarantined\t10.0.0.1 → "+lost+" removed") {
+			return fmt.Errorf("no row names the lost node:\n%s", text)
+		}
+		return nil
+	})
+	for range 300 { // more than the page lists
+		till.Tell(add{})
+	}
+	b.sees(soon, reason.Meaning, reason.Advice, " for "+lost+" removed", "This is a sample: ")
 	b.picture("letters-explained")
+	b.noExceptions()
+}
+
+// The page must divide by the time between two answers of a node, however late a refresh ends.
+func TestASlowMemberDoesNotDistortTheTrafficOfOthers(t *testing.T) {
+	t.Parallel()
+	s, b := newShop(t, "10.0.0.1", "10.0.0.2"), newBrowser(t)
+	b.signIn(s.url + "/dashboard/#runtime")
+	b.sees(soon, "GOMAXPROCS")
+	// The clock is replaced. The first node sends 10 messages a second, and the second is slow in every other refresh.
+	b.do(`const real = fetch;
+		let now = Date.now(), refreshes = 0, answered;
+		Date.now = () => now;
+		window.fetch = async (url, options) => {
+			if (!url.includes("associations")) return real(url, options);
+			if (url.includes("10.0.0.1")) {
+				now += 1000;
+				answered = new Promise((wake) => setTimeout(wake, 200));
+				const text = JSON.stringify({ associations: [{ node: "10.0.0.2:2551", sent: now / 100 }] });
+				return { ok: true, text: async () => text };
+			}
+			await answered;
+			now += refreshes++ %% 2 ? 3000 : 0;
+			return Response.json({ associations: [] });
+		};
+		window.rates = [];
+		setInterval(() => (rates[refreshes] = document.querySelector(".matrix button")?.textContent.trim()), 50)`)
+	b.open("network")
+	b.awaits("true", `rates.length > 4`)
+	require.Equal(t, "10", b.value(`[...new Set(rates.filter((rate) => rate > 0))]`))
 	b.quiet()
 }
 
@@ -153,6 +198,8 @@ func TestBusiestPointsToASlowEntityAndItsMessage(t *testing.T) {
 	b.sees(soon, "handling dashboardtest.crawl")
 	b.picture("busiest-slow")
 	b.run(press(`[aria-label="Most messages waiting"] a`))
+	b.sees(soon, "/slow.example/a b", "the actor is busy")
+	require.NotContains(t, b.text(), "%2F")
 	b.sees(soon, "site slow.example/a b")
 	b.quiet()
 }

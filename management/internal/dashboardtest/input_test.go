@@ -45,7 +45,7 @@ func TestAnyWrongTokenIsRefusedAndCanBeRetyped(t *testing.T) {
 		b.do(`document.querySelector("#token").value = %q; document.querySelector(".signin button").focus()`, token)
 		b.run(chromedp.KeyEvent("\r"))
 	}
-	for _, wrong := range []string{"the token of…", strings.Repeat("long", 10_000), "another token"} {
+	for _, wrong := range []string{"the token of…", strings.Repeat("long", 10_000), "  ", "a\x00", "another token"} {
 		submit(wrong)
 		b.awaits("token,true", `[document.activeElement.id, document.activeElement.selectionStart === 0 && sessionStorage.length === 0]`)
 		require.Equal(t, "1", b.value(`document.querySelectorAll(".signin [role=alert]").length`))

@@ -39,6 +39,13 @@ func (b *browser) warnsEverywhere() {
 	b.do(`scrollTo(0, 0)`)
 }
 
+// knowsTheDashboardOf waits until the page has learnt the link to a member, which it does in the background.
+func (b *browser) knowsTheDashboardOf(node string) {
+	b.t.Helper()
+	b.do(`import("./cluster.js").then((module) => (window.servers = module.servers))`)
+	b.awaits("true", `Boolean(window.servers?.get(%q)?.url)`, node)
+}
+
 // watched has a text that each page shows once it has data. The pages have different intervals and
 // sources, and the sign-in page has no token.
 var watched = map[string]string{
@@ -52,12 +59,12 @@ var watchedInDrills = map[string]string{
 }
 
 // watch opens a window for each watched page.
-func watch(t *testing.T, url string) map[string]*browser {
+func watch(t *testing.T, f *fleet) map[string]*browser {
 	pages := maps.Clone(watched)
 	if *drills {
 		maps.Copy(pages, watchedInDrills)
 	}
-	windows := map[string]*browser{}
+	url, windows := f.url["serving"], map[string]*browser{}
 	for page := range pages {
 		b := newBrowser(t)
 		b.size(900, 400)
@@ -71,6 +78,9 @@ func watch(t *testing.T, url string) map[string]*browser {
 	for page, b := range windows {
 		b.sees(soon, pages[page])
 		b.awaits("true", greenElements+" > 0")
+		if page != "signin" {
+			b.knowsTheDashboardOf(f.addr["seed"])
+		}
 		// The page itself notes when it warns, because the test is slow to look at many windows.
 		b.do(`new MutationObserver(() => { window.warnedAt = document.querySelector(".outdated") && (window.warnedAt ?? Date.now()) })
 			.observe(document.querySelector("#bar"), { childList: true })`)
@@ -82,7 +92,7 @@ func watch(t *testing.T, url string) map[string]*browser {
 func TestEveryPageWarnsThatItsNodeIsLostAndRecovers(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "seed", "serving")
-	windows := watch(t, f.url["serving"])
+	windows := watch(t, f)
 	for _, fault := range []struct {
 		name        string
 		cause, undo func()
@@ -136,6 +146,24 @@ func TestAPageThatIsOpenedWhileItsNodeIsDeadHasNoData(t *testing.T) {
 	b.sees(soon, hasNoData, "This page's data is unknown.")
 	require.NotContains(t, b.text(), "1 member up")
 	b.warnsEverywhere()
+	b.noExceptions()
+}
+
+func TestANodeThatIsInNoClusterSaysSoAndStillOffersTheOthers(t *testing.T) {
+	t.Parallel()
+	f, b := newFleet(t, "seed", "serving"), newBrowser(t)
+	b.signIn(f.url["serving"] + "#projections")
+	b.sees(soon, "No node runs a projection.")
+	b.knowsTheDashboardOf(f.addr["seed"])
+	f.Kill("serving")
+	f.Kill("seed") // so the restarted node can't join
+	f.Restart("serving")
+	b.sees(soon, "This node is in no cluster.", "No cluster")
+	b.warnsEverywhere()
+	require.Equal(t, f.url["seed"]+"#projections", b.value(`document.querySelector(".outdated a")?.href`))
+	b.open("actors?node=" + f.addr["seed"])
+	b.sees(soon, "This page's data is unknown.")
+	require.NotContains(t, b.text(), "has been removed")
 	b.noExceptions()
 }
 
@@ -216,7 +244,7 @@ func TestPagesWithNothingToShowSayWhereToLook(t *testing.T) {
 	b.sees(soon, "Hosts", "coordinator", "10.0.0.3:2551")
 	s.reach("10.0.0.3", s.net.Cut)
 	defer s.reach("10.0.0.3", s.net.Heal)
-	b.sees(soon, "The hosts of the shards are unknown", "look for an unreachable member on Overview")
+	b.sees(soon, "The hosts of the shards are unknown", "an unreachable member on Overview")
 	require.NotContains(t, b.text(), "0 shards")
 	b.picture("shards-without-coordinator")
 	b.noExceptions()
