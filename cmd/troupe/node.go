@@ -54,7 +54,7 @@ func deadLetters(c *call, _ []string) error {
 		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, cmp.Or(l.ToDescription, l.To), cmp.Or(l.FromDescription, l.From), l.FailedNode)
 	}
 	if listed := uint64(len(all.Letters)); listed < total {
-		latest.add(fmt.Sprintf("This is a sample: %d of %d dead letters. Those of Troupe's own protocols are never listed.", listed, total))
+		latest.add(fmt.Sprintf("This is a sample: %d of %d dead letters. Most of those of Troupe's own protocols aren't listed.", listed, total))
 	}
 	return latest.print(c.out)
 }

@@ -39,7 +39,7 @@ var AllReasons = []Reason{
 	{"unreachable", "There was no connection to the receiver's node for remote.deliverBy, or an ask timed out while its receiver had no host.",
 		"Normal for a short time after a node fails. Act if it continues: check that node and the network."},
 	{"quarantined", "The other node had been declared dead or removed, so no messages are exchanged with it.",
-		"Normal after a node fails or leaves. If its process still runs, restart it."},
+		"Normal after a node fails or leaves. If that node still runs but hasn't joined again, restart it."},
 	{"backpressure", "The connection to the receiver's node was full.",
 		"Act: check that node and the network, or let the senders wait for replies."},
 	{"not encodable", "The message couldn't be encoded, usually because its type isn't registered.",

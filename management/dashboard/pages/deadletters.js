@@ -81,7 +81,7 @@ export function view({ reasons, groups, unasked }, context) {
 				{ head: "What to do", class: "long", cell: (r) => r.advice ?? "Open the dashboard of such a node." },
 			], reasons, "", "reasons")),
 			h("section", {}, h("h2", {}, "Latest"),
-				listed < total && h("p", { class: "soft" }, `This is a sample: ${count(listed)} of ${count(total)} dead letters. A node lists only its latest ones, at most 100 a second, and none of Troupe's own protocols.`),
+				listed < total && h("p", { class: "soft" }, `This is a sample: ${count(listed)} of ${count(total)} dead letters. A node lists only its latest ones, at most 100 a second, and hardly any of Troupe's own protocols.`),
 				groups.length > 0 && table("Latest dead letters", [
 					{ head: "Last", cell: (l) => h("time", { datetime: l.time }, clock(l.time)) },
 					{ head: "Times", class: "n", cell: (l) => count(l.times) },
