@@ -436,8 +436,5 @@ func TestConfigurationHidesSecrets(t *testing.T) {
 			require.Equal(t, want, got[name], name)
 		}
 		require.Contains(t, got["cluster.downing"], "keep-majority")
-		for _, deprecated := range []string{"cluster.remote.patience", "cluster.remote.ordinaryLanes", "cluster.remote.renewEvery", "sharding.cart.rebalance.absolute"} {
-			require.NotContains(t, got, deprecated)
-		}
 	})
 }

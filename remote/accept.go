@@ -35,6 +35,9 @@ type acceptor struct {
 // connection if Config.AcceptRate is exceeded. Connections that arrive before Start has finished
 // are queued.
 func (a *acceptor) accept(conn transport.Conn) {
+	if a.admitConn(conn) != nil {
+		return
+	}
 	a.mu.Lock()
 	if !a.ready {
 		a.early = append(a.early, conn)
@@ -72,14 +75,6 @@ func (a *acceptor) accept(conn transport.Conn) {
 		i.refuse(a.stoppingNow())
 	}
 }
-
-// nobody is a transport.Handler that does nothing. It is used for connections that are closed
-// immediately.
-type nobody struct{}
-
-func (nobody) Data([]byte)        {}
-func (nobody) Outgoing() [][]byte { return nil }
-func (nobody) Closed(error)       {}
 
 // handshakeToEvict returns the connection to close if there are too many unfinished handshakes, either
 // in total or from host. Otherwise it returns nil. The limit per host keeps one host from crowding

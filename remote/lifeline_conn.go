@@ -54,6 +54,9 @@ func (c *lifelineConn) dial() {
 }
 
 func (c *lifelineConn) dialed(conn transport.Conn, err error) {
+	if err == nil {
+		err = c.node.admitConn(conn)
+	}
 	if err != nil {
 		c.Closed(err)
 		return

@@ -93,6 +93,18 @@ func (n *node) scopeFor(class Class) codec.Scope {
 	return scope
 }
 
+// admitConn must be called for each new connection. If the transport's connections lack the methods
+// for checking certificates, it closes conn before any byte is transferred, and returns an error.
+func (n *node) admitConn(conn transport.Conn) error {
+	err := checkMethods(conn, isSecure(n.transport))
+	if err != nil {
+		n.warnOnce("uncheckable", func() { n.log().Error().Err(err).Msg("this node refuses all connections") })
+		conn.Close()
+		conn.Start(nobody{})
+	}
+	return err
+}
+
 // startConn starts conn with the handler h. If this node's secret may have to encrypt the connection,
 // it first stores the layer that can do so in *layer, because h may be called at once.
 func (n *node) startConn(conn transport.Conn, h transport.Handler, layer **tlslayer.Layer) {

@@ -90,6 +90,9 @@ func (o *outbound) dial() {
 }
 
 func (o *outbound) dialed(conn transport.Conn, err error) {
+	if err == nil {
+		err = o.queues.node.admitConn(conn)
+	}
 	if err != nil {
 		o.owner.laneDown(o, err)
 		o.owner.post(func(*assoc.Association, time.Time) { o.owner.streamEnded(o) })

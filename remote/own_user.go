@@ -30,7 +30,7 @@ func (c Config) isForOwnUser() bool {
 // other end of conn belongs to that user. Call it when the first frame has arrived.
 func (n *node) verifyUser(conn transport.Conn, dialed bool) error {
 	socket, ok := conn.(transport.SocketConn)
-	if _, secure := asSecure(conn); !ok || secure || !n.cfg.isForOwnUser() {
+	if _, secure := conn.(transport.SecureConn); !ok || secure || !n.cfg.isForOwnUser() {
 		return nil
 	}
 	local, remote := socket.SocketAddrs()

@@ -41,8 +41,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	}
 	cfg = cfg.withDefaults()
 	r := newEndpoint(sys, cfg)
-	st, ok := r.transport.(transport.SecureTransport)
-	secure := ok && st.Secure()
+	secure := isSecure(r.transport)
 	if !secure && len(cfg.Secrets) > 0 {
 		var err error
 		r.encryption, err = tlslayer.NewConfig()

@@ -90,7 +90,7 @@ type SocketConn interface {
 // SecureTransport is implemented by a [Transport] that can encrypt.
 type SecureTransport interface {
 	// Secure reports whether the transport encrypts its connections and authenticates the peers. If
-	// so, every connection is a [SecureConn].
+	// so, every connection must be a [SecureConn], and remoting refuses any other.
 	Secure() bool
 }
 

@@ -23,7 +23,7 @@ func checkDesignNotes(all []*source) []finding {
 	for _, s := range all {
 		exists[s.path] = true
 		switch {
-		case s.isTest() || s.isMain() || s.isDeprecated():
+		case s.isTest() || s.isMain():
 		case path.Base(s.path) == "doc.go":
 			docs = append(docs, s)
 		default:

@@ -24,7 +24,7 @@ func checkFileLayers(all []*source, packages []string) []finding {
 	for _, dir := range packages {
 		uses := map[string]map[string]bool{}
 		for _, s := range all {
-			if s.dir() == dir && !s.isTest() && !s.isDeprecated() && s.info != nil {
+			if s.dir() == dir && !s.isTest() && s.info != nil {
 				uses[path.Base(s.path)] = s.usesFiles()
 			}
 		}
@@ -64,7 +64,7 @@ func (s *source) usesFiles() map[string]bool {
 		if o.Pkg() == nil || !o.Pos().IsValid() {
 			continue
 		}
-		if name := s.fset.Position(o.Pos()).Filename; path.Dir(name) == s.dir() && name != s.path && path.Base(name) != deprecatedFile {
+		if name := s.fset.Position(o.Pos()).Filename; path.Dir(name) == s.dir() && name != s.path {
 			files[path.Base(name)] = true
 		}
 	}

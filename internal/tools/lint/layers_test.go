@@ -155,7 +155,6 @@ func checkLayers(all []*source) []finding {
 				out = append(out, s.found(spec, "import of %s, which has no layer", p))
 			case theirs == mine || layers[theirs] == 0 || layers[theirs] < layers[mine]:
 			case layers[theirs] == layers[mine] && within(theirs, "internal") && !within(mine, "internal"):
-			case s.isDeprecated() && layers[theirs] == layers[mine]: // an alias for a name that has moved sideways
 			default:
 				out = append(out, s.found(spec, "%s (layer %d) imports %s (layer %d): import only lower layers; define an interface where it is used, or move the type down",
 					mine, layers[mine], theirs, layers[theirs]))

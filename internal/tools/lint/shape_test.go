@@ -116,7 +116,7 @@ func checkPackage(dir string, files []*source) []finding {
 	name := files[0].ast.Name.Name
 	for _, s := range files {
 		code = code || !s.isTest()
-		current = current || !s.isTest() && !s.isDeprecated() && path.Base(s.path) != "doc.go"
+		current = current || !s.isTest() && path.Base(s.path) != "doc.go"
 		if s.ast.Doc != nil && !s.isTest() {
 			name = s.ast.Name.Name
 			if documented != "" {

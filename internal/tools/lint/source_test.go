@@ -31,12 +31,6 @@ func (s *source) dir() string { return path.Dir(s.path) }
 
 func (s *source) isTest() bool { return strings.HasSuffix(s.path, "_test.go") }
 
-// deprecatedFile holds a package's former names. Newcomers needn't read it, so it is exempt from
-// reading orders, examples and the layers of files, and may import packages of its own layer.
-const deprecatedFile = "deprecated.go"
-
-func (s *source) isDeprecated() bool { return path.Base(s.path) == deprecatedFile }
-
 func (s *source) isMain() bool { return s.ast.Name.Name == "main" }
 
 func (s *source) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }

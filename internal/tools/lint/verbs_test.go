@@ -25,7 +25,7 @@ func checkVerbs(all []*source) []finding {
 			}
 		}
 		for _, s := range all {
-			if s.dir() != dir || s.isTest() || s.isDeprecated() {
+			if s.dir() != dir || s.isTest() {
 				continue
 			}
 			s.functions(func(f *ast.FuncDecl) {

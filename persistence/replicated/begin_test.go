@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// reserved is an auction with a reserve price, which it sets with the deprecated method.
+// reserved is an auction with a reserve price, which it sets with Begin, the former name of
+// InitialState.
 type reserved struct{ Auction }
 
 func (reserved) Begin() Best { return Best{Bidder: "house", Amount: 1000} }
