@@ -15,11 +15,9 @@ import (
 // subscribers are in groups count, too. It blocks like [actor.Ask].
 func CountTopics(ctx context.Context, s *actor.System) (int, error) {
 	var n int
-	d, custom, err := directory.Open(s, receptionist.Ref)
-	if d != nil {
+	d, err := directory.Open(s)
+	if err == nil {
 		n, err = d.CountTopics(ctx)
-	} else if err == nil {
-		n, err = actor.AskAs[int](ctx, custom, any(directory.CountAll{}))
 	}
 	if err != nil {
 		return 0, fmt.Errorf("count the topics: %w", err)
@@ -34,14 +32,13 @@ func CountTopics(ctx context.Context, s *actor.System) (int, error) {
 // subscribers.
 //
 // Topics blocks like [actor.Ask]. It doesn't start a receptionist.
-func Topics(ctx context.Context, s *actor.System, after string, limit int) ([]receptionist.Registration, error) {
-	pid, err := receptionist.Started(s)
-	if err != nil || pid.IsZero() {
-		return nil, err
-	}
-	page, err := actor.AskAs[[]receptionist.Registration](ctx, pid, any(receptionist.ListKeys{Prefix: string(directory.Topic) + " ", After: after, Limit: limit}))
+func Topics(ctx context.Context, s *actor.System, after string, limit int) (page []receptionist.Registration, err error) {
+	listed, err := directory.List(ctx, s, directory.Topic, after, limit)
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
+	}
+	for _, l := range listed {
+		page = append(page, receptionist.Registration(l))
 	}
 	return page, nil
 }
@@ -50,8 +47,7 @@ func Topics(ctx context.Context, s *actor.System, after string, limit int) ([]re
 // both Topic[T](topic), where T is the dynamic type of msg, and Topic[any](topic). heard reports
 // whether either of them has subscribers. If one topic refuses msg, it is published to neither.
 func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (heard bool, err error) {
-	pid, err := receptionist.Started(s)
-	if err != nil || pid.IsZero() {
+	if d, err := directory.Of(s); err != nil || !d.IsOpen() {
 		return false, err
 	}
 	fail := func(err error) (bool, error) { return heard, fmt.Errorf("publish to %s: %w", wire.Excerpt(topic), err) }

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
@@ -66,9 +65,9 @@ type streamDirectory interface {
 }
 
 func openStreamDirectory(sys *actor.System) (streamDirectory, error) {
-	dir, _, err := directory.Open(sys, receptionist.Ref)
-	if dir == nil {
-		return nil, cmp.Or(err, errors.New("the program has replaced the receptionist; subscribe an actor instead"))
+	dir, err := directory.Open(sys)
+	if err != nil {
+		return nil, err
 	}
 	return dir, nil
 }

@@ -6,7 +6,6 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -99,24 +98,18 @@ func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 	return Count(counted), nil
 }
 
-// The functions below call the system's directory. If the program has installed its own
-// receptionist, they send that actor a message instead.
-
 func publish(ctx context.Context, s *actor.System, key directory.Key, msg any, carried wire.Carried) error {
-	d, custom, err := directory.Open(s, receptionist.Ref)
-	switch {
-	case err != nil:
+	d, err := directory.Open(s)
+	if err != nil {
 		return err
-	case d == nil:
-		return custom.TryTell(carried.On(directory.Publish{Key: key.Text(), Message: msg}))
 	}
 	return d.Publish(ctx, key, carried.On(msg))
 }
 
 // checkPublication returns the error with which publish would refuse msg.
 func checkPublication(ctx context.Context, s *actor.System, key directory.Key, msg any) error {
-	d, _, err := directory.Open(s, receptionist.Ref)
-	if d == nil {
+	d, err := directory.Open(s)
+	if err != nil {
 		return err
 	}
 	return d.CheckPublication(ctx, key, msg)
@@ -126,34 +119,25 @@ func subscribe(s *actor.System, key directory.Key, ref actor.PID) error {
 	if ref.IsZero() {
 		return actor.ErrNoRecipient
 	}
-	d, custom, err := directory.Open(s, receptionist.Ref)
-	switch {
-	case err != nil:
+	d, err := directory.Open(s)
+	if err != nil {
 		return err
-	case d == nil:
-		return custom.TryTell(receptionist.RegisterService{Key: key.Text(), Ref: ref})
 	}
 	return d.Register(key, ref)
 }
 
 func unsubscribe(s *actor.System, key directory.Key, ref actor.PID) error {
-	d, custom, err := directory.Open(s, receptionist.Ref)
-	switch {
-	case err != nil:
+	d, err := directory.Open(s)
+	if err != nil {
 		return err
-	case d == nil:
-		return custom.TryTell(receptionist.DeregisterService{Key: key.Text(), Ref: ref})
 	}
 	return d.Deregister(key, ref)
 }
 
 func count(ctx context.Context, s *actor.System, key directory.Key) (directory.Counted, error) {
-	d, custom, err := directory.Open(s, receptionist.Ref)
-	switch {
-	case err != nil:
+	d, err := directory.Open(s)
+	if err != nil {
 		return directory.Counted{}, err
-	case d == nil:
-		return actor.AskAs[directory.Counted](ctx, custom, any(directory.Count{Key: key.Text()}))
 	}
 	return d.Count(ctx, key)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -120,9 +121,7 @@ func TestOperatorsListTopicsAndPublishWithoutStartingAReceptionist(t *testing.T)
 	}
 	require.Empty(t, topics("", 10))
 	require.False(t, publish("news", "nobody"))
-	desk, err := receptionist.Started(sys)
-	require.NoError(t, err)
-	require.True(t, desk.IsZero())
+	require.False(t, testkit.Must(directory.Of(sys)).IsOpen())
 
 	p := testkit.NewProbe(t, sys)
 	require.NoError(t, news.Subscribe(sys, testkit.Ref[string](p)))

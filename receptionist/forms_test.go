@@ -207,30 +207,3 @@ func TestCallsFailAfterTheSystemHasStopped(t *testing.T) {
 		}
 	})
 }
-
-// The messages of the protocol name the same entries as the typed keys.
-func TestTheReceptionistAnswersItsProtocol(t *testing.T) {
-	inEveryForm(t, func(t *testing.T, host, caller *actor.System) {
-		const key = "service printers string"
-		atHost, err := local.Ref(host)
-		require.NoError(t, err)
-		atCaller, err := local.Ref(caller)
-		require.NoError(t, err)
-		p := testkit.NewProbe(t, host)
-		atHost.Tell(local.RegisterService{Key: key, Ref: p.PID()})
-		atHost.Tell(local.RegisterService{Key: "any text", Ref: p.PID()})
-		require.NoError(t, printers.Register(host, testkit.Ref[string](p)))
-		replicated()
-		require.Len(t, find(t, caller, printers), 1)
-		for _, key := range []string{key, "any text"} {
-			found, err := actor.AskAs[local.Found](context.Background(), atCaller, any(local.FindService{Key: key}))
-			require.NoError(t, err)
-			require.Len(t, found.Refs, 1)
-			atCaller.Tell(local.SendService{Key: key, Message: key})
-			p.Expect(key)
-		}
-		atHost.Tell(local.DeregisterService{Key: key, Ref: p.PID()})
-		replicated()
-		require.Empty(t, find(t, caller, printers))
-	})
-}

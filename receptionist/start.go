@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
@@ -36,14 +35,14 @@ func start(cl *cluster.Cluster) error {
 	if err := registerTypes(sys.Registry()); err != nil {
 		return err
 	}
-	if pid, err := local.Started(sys); err != nil {
+	if dir, err := directory.Of(sys); err != nil {
 		return err
-	} else if !pid.IsZero() {
-		return fmt.Errorf("%w: the system already has %v; call Start once, before any use of a topic or a service key", actor.ErrNameTaken, pid)
+	} else if dir.IsOpen() {
+		return fmt.Errorf("%w: the system already has a receptionist; call Start once, before any use of a topic or a service key", actor.ErrNameTaken)
 	}
-	dir, custom, err := directory.Open(sys, local.Ref)
-	if dir == nil {
-		return cmp.Or(err, fmt.Errorf("%w: the system already has %v", actor.ErrNameTaken, custom))
+	dir, err := directory.Open(sys)
+	if err != nil {
+		return err
 	}
 	data, err := ddata.Start(cl, ddata.Config{Name: "receptionist"})
 	if err != nil {

@@ -4,14 +4,17 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/receptionist"
+	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -84,5 +87,33 @@ func TestServicesPreferTheCallersZoneAndTopicsReachAllZones(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, keys, 1)
 		require.Len(t, keys[0].Refs, 1)
+	})
+}
+
+func TestAGroupWithAllZonesIncludesRouteesOfOtherZones(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		open := func(addr, zone string) *cluster.Cluster {
+			n := w.Open(addr, func(c *clustertest.Config) {
+				c.Zone, c.OtherZones, c.Seeds = zone, []string{"a:1", "b:1"}, []string{addr}
+			})
+			require.NoError(t, receptionist.Start(n))
+			w.AwaitUp(time.Minute, n)
+			require.NoError(t, printers.Register(n.System(), testkit.Ref[string](testkit.NewProbe(t, n.System()))))
+			return n
+		}
+		a := open("a:1", "eu")
+		open("b:1", "us")
+		w.Until("a knows the printers of both zones", time.Minute, func() bool { return places(t, a) == "a eu:a us:b" })
+
+		for allZones, want := range map[bool][]string{false: {"a"}, true: {"a", "b"}} {
+			source := router.Service[string]{System: a.System(), Key: printers, AllZones: allZones}
+			group := testkit.Must(router.Group(a.System(), fmt.Sprint("group-", allZones), source, router.RoundRobin{}))
+			synctest.Wait()
+			var nodes []string
+			for _, ref := range testkit.Must(actor.Ask(t.Context(), group, router.GetRoutees{})).Refs {
+				nodes = append(nodes, nodeOf(ref.Location().Addr, a))
+			}
+			require.ElementsMatch(t, want, nodes)
+		}
 	})
 }

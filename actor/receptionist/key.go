@@ -58,9 +58,9 @@ func (k ServiceKey[M]) Register(s *actor.System, ref actor.Ref[M]) error {
 	if ref.IsZero() {
 		return fmt.Errorf("register under %s: %w", wire.Excerpt(string(k)), actor.ErrNoRecipient)
 	}
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		return tellCustom(custom, err, RegisterService{Key: k.key(s).Text(), Ref: ref.PID()})
+	d, err := directory.Open(s)
+	if err != nil {
+		return err
 	}
 	if err := d.Register(k.key(s), ref.PID()); err != nil {
 		return fmt.Errorf("register under %.100q: %w", string(k), err)
@@ -71,9 +71,9 @@ func (k ServiceKey[M]) Register(s *actor.System, ref actor.Ref[M]) error {
 // Deregister removes the registration of ref under this key. Its registrations under
 // other keys stay.
 func (k ServiceKey[M]) Deregister(s *actor.System, ref actor.Ref[M]) error {
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		return tellCustom(custom, err, DeregisterService{Key: k.key(s).Text(), Ref: ref.PID()})
+	d, err := directory.Open(s)
+	if err != nil {
+		return err
 	}
 	return d.Deregister(k.key(s), ref.PID())
 }
@@ -82,14 +82,10 @@ func (k ServiceKey[M]) Deregister(s *actor.System, ref actor.Ref[M]) error {
 // node hasn't received the cluster's registrations yet, Find waits for them instead of returning an
 // empty listing. It waits until the deadline of ctx, or for 10 s if ctx has no deadline.
 func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], error) {
-	var found Found
-	d, custom, err := directory.Open(s, Ref)
-	if d != nil {
-		var f directory.Found
-		f, err = d.Find(ctx, k.key(s))
-		found = foundOf(f)
-	} else if err == nil {
-		found, err = actor.AskAs[Found](ctx, custom, any(FindService{Key: k.key(s).Text()}))
+	var found directory.Found
+	d, err := directory.Open(s)
+	if err == nil {
+		found, err = d.Find(ctx, k.key(s))
 	}
 	if err != nil {
 		return Listing[M]{}, fmt.Errorf("find %s: %w", wire.Excerpt(string(k)), err)
@@ -106,20 +102,19 @@ func (k ServiceKey[M]) Subscribe(s *actor.System, who actor.Addressable) error {
 	if subscriber.IsZero() {
 		return fmt.Errorf("subscribe to %s: %w", wire.Excerpt(string(k)), actor.ErrNoRecipient)
 	}
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		listing := func(found Found) any { return k.listing(found) }
-		return tellCustom(custom, err, SubscribeService{Key: k.key(s).Text(), Subscriber: subscriber, Listing: listing})
+	d, err := directory.Open(s)
+	if err != nil {
+		return err
 	}
-	d.Listen(k.key(s), subscriber, func(f directory.Found) any { return k.listing(foundOf(f)) })
+	d.Listen(k.key(s), subscriber, func(f directory.Found) any { return k.listing(f) })
 	return nil
 }
 
 // Unsubscribe stops sending listings of the key to the actor who.
 func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error {
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		return tellCustom(custom, err, UnsubscribeService{Key: k.key(s).Text(), Subscriber: pidOf(who)})
+	d, err := directory.Open(s)
+	if err != nil {
+		return err
 	}
 	d.Unlisten(k.key(s), pidOf(who))
 	return nil
@@ -129,9 +124,9 @@ func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error
 // on this node, and then actors on nodes that are currently responding. If there is no actor, msg
 // becomes a dead letter. For other routing strategies, use a router.Service.
 func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		return tellCustom(custom, err, SendService{Key: k.key(s).Text(), Message: msg})
+	d, err := directory.Open(s)
+	if err != nil {
+		return err
 	}
 	d.Send(k.key(s), msg, actor.PID{})
 	return nil
@@ -141,22 +136,12 @@ func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
 // there is none, msg becomes a dead letter. SendToAll doesn't block when a mailbox is full, but
 // like [actor.Ref.Tell] it blocks while a connection is full.
 func (k ServiceKey[M]) SendToAll(s *actor.System, msg M) error {
-	d, custom, err := directory.Open(s, Ref)
-	if d == nil {
-		return tellCustom(custom, err, SendService{Key: k.key(s).Text(), Message: msg, All: true})
-	}
-	d.Broadcast(k.key(s), msg, actor.PID{})
-	return nil
-}
-
-// tellCustom sends request to custom, the receptionist that was installed with [Replace]. err is
-// the error from looking up that receptionist; if it isn't nil, tellCustom returns it and sends
-// nothing.
-func tellCustom(custom actor.PID, err error, request any) error {
+	d, err := directory.Open(s)
 	if err != nil {
 		return err
 	}
-	return custom.TryTell(request)
+	d.Broadcast(k.key(s), msg, actor.PID{})
+	return nil
 }
 
 // pidOf returns the PID of who, or the zero PID for nil.
@@ -167,7 +152,7 @@ func pidOf(who actor.Addressable) actor.PID {
 	return who.PID()
 }
 
-func (k ServiceKey[M]) listing(found Found) Listing[M] {
+func (k ServiceKey[M]) listing(found directory.Found) Listing[M] {
 	l := Listing[M]{Key: k, Refs: narrow[M](found.Refs), Unreachable: narrow[M](found.Unreachable)}
 	for _, z := range found.Zones {
 		l.Zones = append(l.Zones, Zone[actor.Ref[M]]{z.Name, narrow[M](z.Refs)})

@@ -78,21 +78,6 @@ func TestReceptionistTellsOfChanges(t *testing.T) {
 	})
 }
 
-func TestTheReceptionistCanBeReplacedOnlyBeforeItsFirstUse(t *testing.T) {
-	sys := actortest.NewSystem(t)
-	r, desk := actortest.SpawnRecorder(t, sys, "desk")
-	require.NoError(t, receptionist.Replace(sys, desk))
-	require.NoError(t, receptionist.Replace(sys, desk), "setting the same one again is allowed")
-	ref := actor.Narrow[int](desk)
-	require.NoError(t, printers.Register(sys, ref))
-	require.Equal(t, desk, r.Next(t, 1)[0].(receptionist.RegisterService).Ref)
-
-	other := actortest.NewSystem(t)
-	_, err := printers.Find(t.Context(), other)
-	require.NoError(t, err)
-	require.ErrorIs(t, receptionist.Replace(other, desk), actor.ErrNameTaken)
-}
-
 func TestNobodyCannotRegisterOrSubscribe(t *testing.T) {
 	sys := actortest.NewSystem(t)
 	key := receptionist.ServiceKey[string]("k")
@@ -149,4 +134,14 @@ func TestSendReachesOneActorOfAServiceAndSendToAllReachesEach(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, sent+2, a.Count()+b.Count())
 	})
+}
+
+func TestRefStartsOneReceptionist(t *testing.T) {
+	sys := actortest.NewSystem(t)
+	first, err := receptionist.Ref(sys)
+	require.NoError(t, err)
+	require.Equal(t, "/system/receptionist", first.Path())
+	second, err := receptionist.Ref(sys)
+	require.NoError(t, err)
+	require.Equal(t, first, second)
 }

@@ -98,23 +98,26 @@ func Of(sys *actor.System) (*Directory, error) {
 	})
 }
 
-// Open returns the directory of sys. If the receptionist isn't running yet, it first calls start to
-// start it. If the program has installed its own receptionist, Open returns a nil directory, and
-// that actor as custom.
-func Open(sys *actor.System, start func(*actor.System) (actor.PID, error)) (d *Directory, custom actor.PID, err error) {
-	if d, err = Of(sys); err != nil {
-		return nil, actor.PID{}, err
+// Open returns the directory of sys, and starts its receptionist actor if necessary.
+func Open(sys *actor.System) (*Directory, error) {
+	d, err := Of(sys)
+	if err != nil {
+		return nil, err
 	}
-	if d.receptionist.Load() == nil {
-		if custom, err = start(sys); err != nil || d.receptionist.Load() == nil {
-			return nil, custom, err
+	if !d.IsOpen() {
+		if err := d.startReceptionist(sys); err != nil {
+			return nil, err
 		}
 	}
 	if sys.Stopped().IsOpen() {
-		return nil, actor.PID{}, actor.ErrStopped
+		return nil, actor.ErrStopped
 	}
-	return d, actor.PID{}, nil
+	return d, nil
 }
+
+// IsOpen reports whether [Open] has started the directory's receptionist. Until then, nothing is
+// registered.
+func (d *Directory) IsOpen() bool { return d.receptionist.Load() != nil }
 
 // unlock releases d.mu, and then wakes the receptionist and the replicator if they have new work.
 func (d *Directory) unlock() {

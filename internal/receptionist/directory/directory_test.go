@@ -122,12 +122,12 @@ func served(t *testing.T) (*actor.System, *Directory, chan struct{}) {
 	pid, err := sys.Spawn("", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			<-token
-			d.Receive(ctx)
+			receptionist{d}.Receive(ctx)
 			token <- struct{}{}
 		})
 	})
 	require.NoError(t, err)
-	d.ServedBy(pid)
+	d.servedBy(pid)
 	return sys, d, token
 }
 

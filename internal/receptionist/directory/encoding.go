@@ -69,7 +69,7 @@ func cutQuoted(text string) (field, rest string, ok bool) {
 }
 
 // Text returns the readable form of the key, in which the message type appears only by its short Go
-// name. This form is shown to operators and used in the messages of package actor/receptionist.
+// name. This form is shown to operators.
 func (k Key) Text() string {
 	switch k.Kind {
 	case Service, Topic:

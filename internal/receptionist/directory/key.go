@@ -15,8 +15,7 @@ const (
 	Service Kind = "service"
 	Topic   Kind = "topic"
 	Group   Kind = "group"
-	// Opaque is the kind of a key that a program has sent to the receptionist as text, and that
-	// isn't in the format of the other kinds.
+	// Opaque is the kind that [ParseText] gives to a text that isn't in the format of the other kinds.
 	Opaque Kind = "opaque"
 )
 

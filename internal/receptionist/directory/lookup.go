@@ -3,6 +3,7 @@ package directory
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -174,11 +175,17 @@ func (d *Directory) CountTopics(ctx context.Context) (int, error) {
 	})
 }
 
+// settle waits until the receptionist has handled its pending messages.
+func (d *Directory) settle(ctx context.Context) error {
+	_, err := actor.AskAs[barrier](ctx, *d.receptionist.Load(), any(barrier{}))
+	return err
+}
+
 // settled calls read once the receptionist has handled its pending messages, so that stopped actors
 // have been removed. If read finds nothing and the registrations of other nodes haven't arrived
 // yet, settled waits for them and calls read again.
 func settled[T any](ctx context.Context, d *Directory, read func() (result T, found bool)) (result T, err error) {
-	if _, err = actor.AskAs[barrier](ctx, *d.receptionist.Load(), any(barrier{})); err != nil {
+	if err = d.settle(ctx); err != nil {
 		return result, err
 	}
 	// Check before reading. Otherwise the registrations could arrive between the two steps, and a
@@ -244,6 +251,30 @@ func (d *Directory) countTypes(name string) int {
 	return len(types)
 }
 
+// Listed holds the actors under one key. Key is the key's [Key.Text] without the kind.
+type Listed struct {
+	Key  string
+	Refs []actor.PID
+}
+
+// List returns a page of the keys of one kind that have actors: at most limit keys that sort after
+// the key after, in order. It doesn't start a receptionist, and blocks like [actor.Ask].
+func List(ctx context.Context, sys *actor.System, kind Kind, after string, limit int) (page []Listed, err error) {
+	d, err := Of(sys)
+	if err != nil || !d.IsOpen() {
+		return nil, err
+	}
+	if err := d.settle(ctx); err != nil {
+		return nil, err
+	}
+	for _, text := range d.Keys() {
+		if key, ok := strings.CutPrefix(text, string(kind)+" "); ok && key > after && len(page) < limit {
+			page = append(page, Listed{key, d.everywhere(ParseText(text))})
+		}
+	}
+	return page, nil
+}
+
 // Keys returns all keys that have actors, sorted and in the form of [Key.Text].
 func (d *Directory) Keys() (texts []string) {
 	var keys []*Key
@@ -263,9 +294,9 @@ func (d *Directory) Keys() (texts []string) {
 	return slices.Compact(texts)
 }
 
-// Everywhere returns the reachable actors under key in all zones. For a topic or group, the
+// everywhere returns the reachable actors under key in all zones. For a topic or group, the
 // subscribers on each other node are represented by the one actor that relays publications to them.
-func (d *Directory) Everywhere(key Key) []actor.PID {
+func (d *Directory) everywhere(key Key) []actor.PID {
 	d.mu.Lock()
 	s := d.snapshot(key)
 	d.mu.Unlock()

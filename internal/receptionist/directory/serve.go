@@ -4,21 +4,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
-	"github.com/troupe-go/troupe/internal/messaging/ref"
-)
-
-// The messages that package pubsub sends if the program has installed its own receptionist.
-type (
-	// Publish publishes Message to a topic. Key is the topic's [Key.Text].
-	Publish struct {
-		Key     string
-		Message any
-	}
-	// Count asks for the number of a topic's subscribers. The reply is a [Counted].
-	Count struct{ Key string }
-	// CountAll asks for the number of topics with subscribers. The answer is an int.
-	CountAll struct{}
 )
 
 // Messages that a directory sends to its receptionist actor.
@@ -53,34 +38,50 @@ func (w *work) wake() bool {
 	return true
 }
 
-// ServedBy sets the directory's receptionist actor, unless it already has one. That actor must call
-// [Directory.Start], [Directory.Receive] and [Directory.Stop].
-func (d *Directory) ServedBy(receptionist actor.PID) {
+// receptionist is the actor that watches registered actors and notifies subscribers on behalf of
+// its directory.
+type receptionist struct{ d *Directory }
+
+// startReceptionist starts the receptionist. The extension makes concurrent callers wait for the
+// first one, so that there is only one such actor.
+func (d *Directory) startReceptionist(sys *actor.System) error {
+	_, err := actor.Extension(sys, func(sys *actor.System) (receptionist, error) {
+		pid, err := sys.Internal().Spawn("receptionist", func() actor.Actor { return receptionist{d} })
+		if err == nil {
+			d.servedBy(pid)
+		}
+		return receptionist{d}, err
+	})
+	return err
+}
+
+// servedBy sets the directory's receptionist actor, unless it already has one.
+func (d *Directory) servedBy(receptionist actor.PID) {
 	d.receptionist.CompareAndSwap(nil, &receptionist)
 }
 
-// Start must be called when the receptionist actor starts or restarts. It restores the watches and
-// the timer, which are lost in a restart.
-func (d *Directory) Start(ctx *actor.Context) {
-	d.ServedBy(ctx.Self())
+// PreStart restores the watches and the timer, which are lost in a restart.
+func (r receptionist) PreStart(ctx *actor.Context) error {
+	d := r.d
+	d.servedBy(ctx.Self())
 	d.mu.Lock()
 	defer d.unlock()
 	for who := range d.byActor { //det:ok it is empty unless the receptionist has failed
 		d.work.watches.add(who)
 	}
 	d.work.timerSet, d.work.woken = false, false
+	return nil
 }
 
-// Stop must be called when the receptionist actor stops. It sends the messages that were waiting
-// for the registrations of other nodes, or drops them as dead letters, and closes all streams.
-func (d *Directory) Stop() {
-	d.release(false)
-	d.endStreams(actor.ErrStopped)
+// PostStop sends the messages that were waiting for the registrations of other nodes, or drops them
+// as dead letters, and closes all streams.
+func (r receptionist) PostStop(*actor.Context) {
+	r.d.release(false)
+	r.d.endStreams(actor.ErrStopped)
 }
 
-// Receive handles the receptionist actor's current message if it is meant for the directory, and
-// reports whether it was.
-func (d *Directory) Receive(ctx *actor.Context) bool {
+func (r receptionist) Receive(ctx *actor.Context) {
+	d := r.d
 	switch m := ctx.Message().(type) {
 	case workDue:
 		d.doWork(ctx)
@@ -92,16 +93,9 @@ func (d *Directory) Receive(ctx *actor.Context) bool {
 		ctx.Reply(m)
 	case actor.Terminated:
 		d.terminated(m.Ref)
-	case Publish:
-		d.Broadcast(ParseText(m.Key), access.Turn(ctx).Carry(m.Message), ref.PeekSender(ctx))
-	case Count:
-		ctx.Reply(d.count(ParseText(m.Key)))
-	case CountAll:
-		ctx.Reply(d.countTopics())
 	default:
-		return false
+		ctx.Unhandled()
 	}
-	return true
 }
 
 func (d *Directory) doWork(ctx *actor.Context) {
@@ -130,3 +124,6 @@ func (d *Directory) doWork(ctx *actor.Context) {
 		d.sendListing(n, ctx.Self())
 	}
 }
+
+// Receptionist returns the receptionist actor of a directory that [Open] has returned.
+func (d *Directory) Receptionist() actor.PID { return *d.receptionist.Load() }
