@@ -1,6 +1,4 @@
 // Package sagalist lets a list of sagas pass over the deleted ones without reading them. Package
 // saga makes the request with [SkipDeleted], and the stores look for it with [SkipsDeleted]. A store
 // that needs an index for this is a [SagaIndexer].
-//
-// The store modules import this package across a module boundary, so its API only grows.
 package sagalist

@@ -43,8 +43,7 @@ func Program(t testing.TB, name, debian string) string {
 }
 
 // Listen listens on a loopback port that stays reserved until the process ends, so that a server can
-// bind the port after the listener is closed. The tests of released modules use it; new code should
-// use package [ports].
+// bind the port after the listener is closed.
 func Listen() (net.Listener, error) {
 	port, _, err := ports.Reserve()
 	if err != nil {

@@ -102,11 +102,11 @@ var mechanisms = map[string][]string{
 	},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
-		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
+		"failure/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
 		"stopping/transit", "storage/appends", "storage/deliveries", "storage/retention", "streams", "warm", "workers",
 	},
 	clusterMechanisms: {
-		"clustered/certificate", "clustered/confirmation", "clustered/courier", "clustered/failover", "clustered/owner",
+		"clustered/certificate", "clustered/confirmation", "clustered/failover", "clustered/owner",
 		"clustered/suspicion", "messaging/courier", "readers/reading", "sagas", "storage/erasures",
 		"storage/holds", "storage/storehealth", "zones",
 	},

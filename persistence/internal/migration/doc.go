@@ -8,6 +8,5 @@
 //   - The checksum table lists all scripts that were applied. An [Expand] script appears only there, so
 //     an earlier release still opens the database.
 //
-// CONTRIBUTING.md explains how to add a migration. The store modules import this package
-// across a module boundary, so its API only grows.
+// CONTRIBUTING.md explains how to add a migration.
 package migration

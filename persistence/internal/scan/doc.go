@@ -4,6 +4,4 @@
 // A [Scan] travels in the context of the call, like an httptrace.ClientTrace. An optional interface
 // wouldn't do: a journal that embeds a store and overrides Events would inherit the interface, and
 // readers would bypass the override. Other journals ignore the Scan.
-//
-// The store modules import this package across a module boundary, so its API only grows.
 package scan
