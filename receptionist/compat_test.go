@@ -18,9 +18,8 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// A member of release 0.6 or 0.7 may still carry the keys of release 0.2, and names a key by its
-// text in a registration for a node whose chunks it hasn't received yet.
-func TestMessagesOfReleases06And07AreAccepted(t *testing.T) {
+// A cluster that has never stopped may still carry keys that begin with "at/", which nobody reads.
+func TestLeftoverKeysAreIgnored(t *testing.T) {
 	const printers, text = local.ServiceKey[string]("printers"), "service printers string"
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		old := w.Open("old:1")
@@ -34,7 +33,8 @@ func TestMessagesOfReleases06And07AreAccepted(t *testing.T) {
 		require.NoError(t, Start(a))
 		w.AwaitUp(time.Minute)
 		printer := testkit.NewProbe(t, a.System())
-		old.System().RefAt("a:1", replicatorPath).Tell(registration{text, old.System().RefOf(printer.PID().Location()), true})
+		key := directory.NewKey(old.System().Registry(), directory.Service, string(printers), reflect.TypeFor[string]())
+		old.System().RefAt("a:1", replicatorPath).Tell(registration{key.Encode(), old.System().RefOf(printer.PID().Location()), true})
 		time.Sleep(10 * time.Second)
 
 		require.Equal(t, []string{"at/" + text}, ddata.Running(a.System())[0].Keys("at"))

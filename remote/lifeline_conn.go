@@ -36,7 +36,6 @@ type lifelineConn struct {
 
 func newLifelineConn(n *node, to lifeline.Peer, secret Secret, report func(*lifelineConn, assoc.LifelineInput)) *lifelineConn {
 	c := &lifelineConn{node: n, to: to, report: report, frames: proto.Splitter{Max: proto.SmallFrameMax}}
-	// If an older release has taken over the address meanwhile, it sees an ordinary probe.
 	c.introduction, c.greet = introduce(n, secret, proto.Hello{Lane: proto.LaneProbe, To: to.Addr, Lifeline: to.UID})
 	return c
 }

@@ -23,11 +23,10 @@ type fixedLifelines struct {
 	reports atomic.Pointer[[]lifeline.Report]
 }
 
-func (*fixedLifelines) Enable()                            {}
-func (*fixedLifelines) Keep([]lifeline.Peer)               {}
-func (*fixedLifelines) Knock(string) []byte                { return nil }
-func (*fixedLifelines) IsUnsupportedBy(lifeline.Peer) bool { return false }
-func (l *fixedLifelines) Reports() []lifeline.Report       { return *l.reports.Load() }
+func (*fixedLifelines) Enable()                      {}
+func (*fixedLifelines) Keep([]lifeline.Peer)         {}
+func (*fixedLifelines) Knock(string) []byte          { return nil }
+func (l *fixedLifelines) Reports() []lifeline.Report { return *l.reports.Load() }
 
 func startWithLifelines(t *testing.T, proofOfDeath bool) (*cluster.Cluster, *fixedLifelines) {
 	l := &fixedLifelines{}

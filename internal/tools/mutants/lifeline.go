@@ -44,10 +44,10 @@ var lifeline = area{
 		new:    `if !checked && false {`,
 		breaks: "a node of release 0.10 is declared dead when a transparent proxy in front of it exits",
 	}, {
-		name: "dials-older-releases", file: lifelineCore,
-		old:    `case Supported:`,
-		new:    `case Supported, SupportUnknown:`,
-		breaks: "nodes that don't support lifelines are dialed repeatedly",
+		name: "dials-unknown-incarnations", file: lifelineCore,
+		old:    `if support == Supported {`,
+		new:    `if support == Supported || support == SupportUnknown {`,
+		breaks: "a lifeline is dialed before a handshake has shown who runs at the address",
 	}, {
 		name: "closes-in-good-order", file: "remote/transport/conn.go",
 		old:    `s.SetLinger(0)`,
