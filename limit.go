@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/saga"

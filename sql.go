@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/ops/setting"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )

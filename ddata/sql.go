@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 )
 
 // SQL is a [Store] in a PostgreSQL or SQLite database. Its table is troupe_data, which is

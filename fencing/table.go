@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 )
 
 // Table guards the rows of a table in a PostgreSQL or SQLite database against writes with outdated

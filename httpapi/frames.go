@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/ops/routebridge"
+	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
 )
 
 // liveState is one state that a Live route has read.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ops/routebridge"
+	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
 	"github.com/troupe-go/troupe/persistence"
 )
 

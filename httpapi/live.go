@@ -9,7 +9,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe"
-	"github.com/troupe-go/troupe/internal/ops/routebridge"
+	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
 	"github.com/troupe-go/troupe/persistence"
 )
 

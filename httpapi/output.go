@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/ops/routebridge"
+	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
 )
 
 // hidesState reports whether the route reads states whose type has an Inspect method.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ops/routebridge"
+	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
 )
 
 // Command declares a route that sends a command of type C to an entity, and responds with the reply

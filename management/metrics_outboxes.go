@@ -2,7 +2,7 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 )
 
 // ofOutboxes adds the metrics of the outbox couriers that run on this node.

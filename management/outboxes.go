@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/sched"
 )

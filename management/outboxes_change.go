@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"

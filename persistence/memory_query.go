@@ -10,7 +10,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
 )
 
 // monitor is an actor that runs on each node for each saga type. It periodically counts the

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/nodes"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/persistence"
 )
 

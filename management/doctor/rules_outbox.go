@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra"
 	"github.com/troupe-go/troupe/persistence/persistencetest"

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 )
 
 const (

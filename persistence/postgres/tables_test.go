@@ -14,7 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/fencing"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 

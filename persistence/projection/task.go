@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/load/overload"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 )
 
 // task is a unit of a projection's I/O, which runs outside the actor's turns. A projection has one

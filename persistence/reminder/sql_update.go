@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 

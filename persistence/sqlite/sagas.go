@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 )
 
 const (

@@ -3,7 +3,7 @@ package storekit
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 	"github.com/troupe-go/troupe/persistence/internal/scan"

@@ -8,15 +8,16 @@ func core(dir string) bool {
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
 		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/ending",
 		"internal/base/recycle", "internal/base/secret", "internal/clustered/ended", "internal/clustered/owner",
-		"internal/clustered/phi", "internal/durablemessages", "internal/failure/clusterclass",
+		"internal/clustered/phi", "internal/clustered/roster", "internal/durablemessages", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
 		"internal/load/overload", "internal/messaging", "internal/ops/logging", "internal/readers",
-		"internal/receptionist", "internal/replicas", "internal/roster", "internal/stopping", "internal/storage",
+		"internal/receptionist", "internal/replicas", "internal/stopping", "internal/storage",
 		"internal/streams", "internal/warm", "internal/wire", "internal/workers", "internal/zones",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode") &&
-				!within(dir, "internal/messaging/courier") && (!within(dir, "persistence/cassandra") || pure(dir))
+				!within(dir, "internal/durablemessages/courier") && !within(dir, "internal/storage/sqltable") &&
+				(!within(dir, "persistence/cassandra") || pure(dir))
 		}
 	}
 	return false

@@ -28,9 +28,8 @@ var layers = map[string]int{
 
 	"internal/testing/actortest": 2,
 
-	nodeMechanisms:    2,
-	"internal/roster": 2,
-	"handoff":         2,
+	nodeMechanisms: 2,
+	"handoff":      2,
 
 	clusterMechanisms:       3,
 	"cluster":               3,
@@ -70,8 +69,6 @@ var layers = map[string]int{
 
 	".": 10, // the root package assembles all below it
 
-	"internal/ops/routebridge": 10, // for module httpapi
-
 	"httpapi":                      11,
 	"kafka":                        11,
 	"testkit/troupetest":           11,
@@ -101,13 +98,13 @@ var mechanisms = map[string][]string{
 		"messaging/outgoing", "receptionist",
 	},
 	nodeMechanisms: {
-		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
+		"actors/component", "clustered/ended", "clustered/roster", "durablemessages/outbox", "durablemessages/relay", "failure/crashloop",
 		"failure/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
 		"stopping/transit", "storage/appends", "storage/deliveries", "storage/retention", "streams", "warm", "workers",
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/confirmation", "clustered/failover", "clustered/owner",
-		"clustered/suspicion", "messaging/courier", "readers/reading", "sagas", "storage/erasures",
+		"clustered/suspicion", "durablemessages/courier", "readers/reading", "sagas/permit", "storage/erasures",
 		"storage/holds", "storage/storehealth", "zones",
 	},
 }

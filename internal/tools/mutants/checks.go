@@ -35,8 +35,8 @@ var (
 	sagaTests        = check{"./saga", time.Minute}
 	limitsSim        = check{"./saga/internal/limittest -run ^TestLimitsAndBranchesSurviveChaos$ -sim.seeds=40 -sim.budget=0", 5 * time.Minute}
 	feedTests        = check{"./feed", time.Minute}
-	courierCore      = check{"./internal/messaging/courier/internal/core", time.Minute}
-	courierTests     = check{"./internal/messaging/courier -sim.budget=1s", 3 * time.Minute}
+	courierCore      = check{"./internal/durablemessages/courier/internal/core", time.Minute}
+	courierTests     = check{"./internal/durablemessages/courier -sim.budget=1s", 3 * time.Minute}
 	streamTests      = check{"./stream", time.Minute}
 	sqliteTests      = check{"./persistence/sqlite", 2 * time.Minute}
 	postgresTests    = check{"./persistence/postgres", 2 * time.Minute}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 )
 
 // scene is a fixture with a coordinator on node a, which the tests drive only by sending it messages.

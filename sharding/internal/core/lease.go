@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 )
 
 // When leases are configured, each region holds one lease that protects all its shards, and

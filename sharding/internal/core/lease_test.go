@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 )
 
 // A region that doesn't know its own roles yet registers as a proxy. It registers again as soon

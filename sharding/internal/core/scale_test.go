@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/troupetest"

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )

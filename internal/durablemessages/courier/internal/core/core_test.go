@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )

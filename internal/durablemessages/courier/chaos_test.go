@@ -14,8 +14,8 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"

@@ -7,9 +7,9 @@ import (
 	"iter"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/persistence"
 )
 

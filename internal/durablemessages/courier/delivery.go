@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
-	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 )
 
 // answerWithin is how long the courier waits for a receiver's answer to a batch. The receiving side

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/clustered/roster"
 )
 
 func Example() {
