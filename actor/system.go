@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/assertion"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/clustered/pause"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/ops/logging"
@@ -111,6 +112,9 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		return nil, err
 	}
 	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("system %s: %w", name, err)
+	}
+	if err := release.CheckModules(); err != nil {
 		return nil, fmt.Errorf("system %s: %w", name, err)
 	}
 	cfg = cfg.withDefaults()

@@ -162,6 +162,7 @@ func checkLayers(all []*source) []finding {
 }
 
 // publicOnly are modules that show that a third party could write them: they use only Troupe's public API.
+// They may also import package release, which only ties them to the root module of their release.
 var publicOnly = []string{"persistence/cassandra"}
 
 func checkPublicOnly(all []*source) []finding {
@@ -174,7 +175,7 @@ func checkPublicOnly(all []*source) []finding {
 		for _, spec := range s.ast.Imports {
 			p, _ := strconv.Unquote(spec.Path.Value)
 			dir, ours := strings.CutPrefix(p, module+"/")
-			if ours && !within(dir, publicOnly[at]) && slices.Contains(strings.Split(dir, "/"), "internal") {
+			if ours && dir != "internal/base/release" && !within(dir, publicOnly[at]) && slices.Contains(strings.Split(dir, "/"), "internal") {
 				out = append(out, s.found(spec, "%s imports %s: use only public packages, and export what a store needs in persistence/storekit", publicOnly[at], dir))
 			}
 		}
