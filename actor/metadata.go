@@ -18,8 +18,7 @@ import (
 // none.
 //
 // Only members of the cluster are trusted: a node ignores the metadata of clients, except for the
-// keys that their gateway allows. Clients and plain remote peers of releases before 0.5 neither see
-// metadata nor pass it on.
+// keys that their gateway allows.
 type Metadata struct{ text wire.Metadata }
 
 // WithMetadata returns a context whose [Metadata] has the value under the key, in addition to the

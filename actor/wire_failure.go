@@ -148,7 +148,7 @@ func (f *Failure) DecodeWire(s codec.Scope, b []byte) error {
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("failure: %w", err)
 	}
-	// Clients and plain remote peers before 0.5 don't say whether a handler has passed the error on.
+	// An apparent refusal that its sender hasn't marked as one may have been passed on by a handler.
 	if outcome.Handled || !outcome.Refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
 		e.causes = append(e.causes, asks.ErrHandled)
 	}

@@ -22,8 +22,7 @@ type Lease struct {
 	// Name is the name of the lease. Default: the name of the cluster and "-downing".
 	Name string
 	// TTL sets the pace of the lease. Each member reads the lease ten times in a TTL, and the store
-	// has a sixth of it, at most 5 s, to answer. A lease that a node of release 0.6 holds expires one
-	// TTL after that node has died. Default 30 s.
+	// has a sixth of it, at most 5 s, to answer. Default 30 s.
 	TTL time.Duration
 }
 

@@ -16,8 +16,8 @@ import (
 // by the consumer group's encoded [origin].
 const (
 	// startMark begins the metadata of a commit that records a partition's starting offset, before
-	// any record was processed. Troupe 0.4 writes this prefix too, followed by the number of
-	// partitions that the topic had when the group first read it, or by 0 if the group had already
+	// any record was processed. The commits of Troupe 0.4 have this prefix too, followed by the number
+	// of partitions that the topic had when the group first read it, or by 0 if the group had already
 	// made progress.
 	startMark = "troupe-start "
 	// progressMark begins the metadata of a commit that follows a processed record. It must not be

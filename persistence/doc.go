@@ -56,7 +56,7 @@
 //     effect's events are stored.
 //   - A durable message ([Effect.Send]) exists if and only if the effect's events are stored. Its
 //     receiver stores exactly one decision about it, and receives the messages of one sender in
-//     order. Deleting events never loses a message, unless the actor runs on Troupe 0.5.
+//     order. Deleting events never loses a message.
 //   - Snapshots are only an optimization. Events are deleted only when a stored snapshot covers them.
 //     A damaged or unreadable snapshot is skipped. So is one that is older than a field of the state,
 //     if the events before it can be replayed and the field lacks the tag `troupe:"startsZero"`.

@@ -109,9 +109,9 @@ func (r *recovery) reset(deletion uint64) {
 }
 
 // completeErasure erases the events and snapshots that an unfinished [Effects.Delete] has left
-// behind. A recovery normally notices an unfinished deletion itself, but can miss it if a node that
-// runs Troupe 0.3 has written to the entity since. So completeErasure also looks the entity up in
-// the stored list of postponed erasures, the [retention.Ledger].
+// behind. A recovery normally notices an unfinished deletion itself, but can miss it if the journal
+// has later events without a checkpoint, as Troupe 0.3 wrote them. So completeErasure also looks the
+// entity up in the stored list of postponed erasures, the [retention.Ledger].
 func (r *recovery) completeErasure() error {
 	if gate, err := retention.Of(r.store.sys); err == nil {
 		r.erase = max(r.erase, gate.PendingErasure(r.store.cfg.ID))

@@ -10,8 +10,8 @@ import (
 // Durable states and actors with SkipRecovery read only their last few events when they start. Each
 // of their appends therefore repeats the data that a recovery needs in a checkpoint record: all
 // feed positions, and the extent of a postponed erasure. The checkpoint is omitted if there is
-// neither. It is the second last event, because Troupe 0.3 expects the last event to be the durable
-// state.
+// neither. It is the second last event, because the stored format has the durable state as the last
+// event.
 //
 // A durable state also repeats its remembered commands before the checkpoint,
 // in the same form as a deletion: the hashed ids of the earlier commands, and then the current

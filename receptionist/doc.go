@@ -53,8 +53,8 @@ package receptionist
 //   - A bucket holds registrations of entities and singletons, which belong to no node. Any node
 //     may write it.
 //
-// A cluster that has never stopped since release 0.2 may also carry keys that begin with "at". They
-// are ignored.
+// A cluster that has been updated node by node for long may also carry obsolete keys that begin with
+// "at", because release 0.10 still replicates them. They are ignored.
 //
 // Replication is eventually consistent, but a pubsub.Stream must know when its subscription is in
 // effect. Its node therefore also asks each member directly to pin the subscription for a while

@@ -48,8 +48,8 @@ func start(cl *cluster.Cluster) error {
 	if err != nil {
 		return err
 	}
-	// Spawn the relay before the replicator. Otherwise a member of release 0.6 or 0.7 could find
-	// only the replicator, and start to copy its registrations to a format that nobody reads.
+	// Spawn the relay before the replicator. Other members send to the relay as soon as the replicator
+	// has advertised a subscription.
 	if _, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} }); err != nil {
 		return err
 	}

@@ -14,8 +14,7 @@ type Connected struct {
 //
 // The nodes compare the names and encodings of the types, but not their fields. The comparison
 // covers the types that were registered when remoting started. Between two services of package
-// troupe it also covers those from their setup functions, unless one of them runs release 0.7 or
-// older.
+// troupe it also covers those from their setup functions.
 type TypesDiffer struct {
 	Addr string
 	UID  uint64

@@ -22,9 +22,8 @@ import (
 // storedCommand is the command of a durable message, as it is stored in the sender's history. The
 // field names of its implementations must never change.
 //
-// These commands are separate from [request] so that a host of release 0.6 can't decode them, and
-// leaves them pending. It would reply to a request, and any reply, even a refusal, confirms a
-// durable message.
+// These commands are separate from [request] because they are stored, and because a saga replies to
+// every request. Any reply, even a refusal, would confirm a durable message.
 //
 // Tools show the commands in a sender's history as JSON. The json tags omit the application's data
 // there, because it may contain secrets that the state's Inspect method hides.

@@ -132,8 +132,7 @@ const (
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"
 	eventSkipped      eventKind = "skipped"
-	// eventBranchDone records the result of a parallel branch. Releases before 0.8 ignore it, but
-	// they park the saga, because they have no step of the kind kindParallel.
+	// eventBranchDone records the result of a parallel branch.
 	eventBranchDone eventKind = "branch-done"
 	// eventBranchesBegun names parallel branches before they first run, so that a release that lacks
 	// one of them doesn't compensate their step. Release 0.10 ignores it.

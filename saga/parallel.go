@@ -129,11 +129,10 @@ func (c Call) BranchKey(branch string) string { return c.ActionKey + "." + branc
 // branchRecord is the part of an [event] that holds the result of a branch.
 type branchRecord struct {
 	Name string `msgpack:"name"`
-	// Result is the result as JSON. It can't be stored in event.JSON, which releases before 0.8 would
-	// take for the saga's state.
+	// Result is the result as JSON. It can't be stored in event.JSON, which holds the saga's state.
 	Result []byte `msgpack:"result"`
 	// Required indicates that only a release of the application that has this branch may compensate
-	// the step. Troupe 0.8 neither sets nor reads it. Its results stay exempt, because a program may
+	// the step. The results that Troupe 0.8 has stored lack it. They stay exempt, because a program may
 	// already have removed their branch, and kept that branch's part of the compensation.
 	Required bool `msgpack:"required,omitempty"`
 }

@@ -16,10 +16,9 @@ import (
 // progress, and ends with any event that ends the attempt or the step. Whenever a write changes the
 // ticket, the same write stores the messages that tell the limit; see package permit.
 //
-// The events of a ticket have the kinds eventIncompatible and eventResumed. Releases before 0.8
-// would ignore new kinds, and could then run the step without storing anything. A later
-// cancellation would wrongly conclude that the step had never begun. As it is, those releases see a
-// parked saga, and resume it before they run the step, which ends the ticket.
+// The events of a ticket have the kinds eventIncompatible and eventResumed. That is their stored
+// form, which the field Ticket distinguishes from other events of these kinds. A history may also
+// have a plain eventResumed from a release that knew no limits, which ends the ticket.
 
 // ticketRecord is the part of an [event] that takes a ticket, records its grant or withdraws it.
 type ticketRecord struct {

@@ -32,7 +32,7 @@
 //     the next instance receives its unhandled messages.
 //   - Messages from one sender are delivered in order and at most once. A crash loses the messages
 //     in flight to the crashed node. Later messages may overtake an instance's unhandled messages
-//     if the next host is leaving too, and either runs release 0.6 or doesn't know of its leave yet.
+//     if the next host is leaving too, and doesn't know of its leave yet.
 //   - While the location of the instance is unknown, up to [Config].BufferMax messages are
 //     buffered. Tell blocks while that buffer or the connection is full. If the buffer makes no
 //     progress for 3 s and no hand-over is under way, Tell stops blocking and the oldest messages

@@ -116,9 +116,9 @@ func (f *Files) Swap(ctx context.Context, name string, old, next Record) error {
 	if err != nil {
 		return err
 	}
-	// Processes of release 0.6 don't remove drafts, so beside them link may have re-created an
-	// obsolete version. The file stays in any case: a process that has already replaced this version
-	// may be about to check that it exists.
+	// Check that link hasn't re-created an obsolete version, which another process had already removed.
+	// The file stays in any case: a process that has already replaced this version may be about to
+	// check that it exists.
 	if found.newest != next.Version || old.Version > 0 && !slices.Contains(found.versions, old.Version) {
 		return ErrChanged
 	}

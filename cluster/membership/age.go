@@ -12,8 +12,8 @@ import (
 const ageTolerance = 5 * time.Second
 
 // age returns the time since the cluster was formed. Members pass on this duration, so their clocks
-// needn't agree. It is 0, for unknown, in a cluster that has been updated node by node ever since
-// release 0.3, which recorded no age.
+// needn't agree. It is 0, for unknown, if the members that admitted this node knew no age. That is
+// still so under release 0.10 in a cluster that has never stopped since before Troupe recorded ages.
 func (c *Core) age() time.Duration {
 	if c.formed.IsZero() {
 		return 0

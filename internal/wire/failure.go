@@ -31,16 +31,15 @@ const (
 	// FactRefused means that the error indicates a refusal of this request, and wasn't merely
 	// passed on by a handler.
 	FactRefused = 5
-	// FactHandled means that a handler has received the request. It is followed by a fact with the
-	// same meaning for clients and plain remote peers of release 0.4, which newer releases skip.
+	// FactHandled means that a handler has received the request. It is followed by a second fact, which
+	// readers skip; see [AppendHandled].
 	FactHandled = 6
 	// FactAbandoned means that the failure is a notice that the request's handler has failed, not
 	// an answer from that handler.
 	FactAbandoned = 7
 )
 
-// inDoubtName is the name of a registered error that makes a client or a plain remote peer of release
-// 0.4 treat a failure as in doubt, even if the failure looks like a refusal.
+// inDoubtName is the value of the fact that follows FactHandled.
 const inDoubtName = "troupe.persistence.InDoubt"
 
 // AppendFact appends a fact, a tagged attribute such as [FactPanic], to the encoded error in b.
@@ -54,8 +53,9 @@ func AppendFailure(b []byte, code uint64, text string) []byte {
 	return AppendString(AppendUvarint(b, code), text)
 }
 
-// AppendHandled adds to the encoded error in b that a handler has received the request, in a form
-// that all releases understand.
+// AppendHandled adds to the encoded error in b that a handler has received the request. The second
+// fact is a filler that must stay: release 0.10 skips one fact after FactHandled, and would otherwise
+// misread or reject the error.
 func AppendHandled(b []byte) []byte {
 	b = AppendFact(b, FactHandled, nil)
 	return AppendFact(b, FactNamed, []byte(inDoubtName))

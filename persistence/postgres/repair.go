@@ -31,9 +31,9 @@ func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 }
 
 // connectedSQL counts the other connections to the journal, and lists their hosts. It recognises
-// them by their advisory lock, or by the application_name, because releases before 0.3 take no such
-// lock. If $1 is true, the store is behind a pooler and the name is ignored, because a pooler's
-// idle connections keep the name of their last client.
+// them by their advisory lock, or by the application_name, which also reveals a connection that holds
+// no such lock. If $1 is true, the store is behind a pooler and the name is ignored, because a
+// pooler's idle connections keep the name of their last client.
 const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity a
 	WHERE datname = current_database() AND pid <> pg_backend_pid() AND leader_pid IS NULL
 	AND (NOT $1 AND application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)`

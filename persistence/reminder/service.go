@@ -101,8 +101,8 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 		},
 	})
 	if err == nil && role != s.cfg.Role {
-		// Releases 0.6 and 0.7 declare no role here. Declaring the inherited role would keep new
-		// nodes unready in a rolling update.
+		// Nodes of release 0.10 declare no role here. Declaring the inherited role would keep new nodes
+		// unready in a rolling update.
 		count := []membership.Setting{{Key: "Count", Value: strconv.Itoa(s.cfg.workers())}}
 		err = errors.Join(cl.Declare(cluster.Declaration{Kind: "sharding", Name: name, Should: count}),
 			cl.Declare(cluster.Declaration{Kind: "singleton", Name: "daemon-" + name}))

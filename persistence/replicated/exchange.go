@@ -269,8 +269,9 @@ func (r *replica[S, C, E]) pull(l Log, from string) {
 }
 
 // publish sends newly stored entries to all other replicas, which pull any that don't fit into the
-// message. Each event is included both as Entry.Event and as [Entry.Encoded], because a replica
-// in another cluster may run Troupe 0.3, which ignores the latter. payloads holds the encodings of entries.
+// message. Each event is included both as Entry.Event and as [Entry.Encoded], because the receivers
+// haven't asked for the latter alone; see the field Verbatim of [Message]. payloads holds the
+// encodings of entries.
 func (r *replica[S, C, E]) publish(l Log, entries []Entry, payloads [][]byte) {
 	var page []Entry
 	bytes := 0

@@ -78,9 +78,9 @@ type replica[S, C, E any] struct {
 }
 
 // StoresNoFeedPositions implements relay.Positionless: a replica doesn't record in its journal
-// which feed records it has handled. This keeps the journal readable by Troupe 0.3, which assumes
-// that the number of replicated events, [Log.Length], equals the last sequence number. Each stored
-// position would use up a sequence number and break that assumption.
+// which feed records it has handled. In the stored journals, the number of replicated events,
+// [Log.Length], equals the last sequence number. Each stored position would use up a sequence number
+// and break that rule.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
 // RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its

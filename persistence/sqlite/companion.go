@@ -43,9 +43,9 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 
 // OpenRuntimeDB returns the pool that a node uses for reminders and the progress of projections. In
 // a new installation, their tables are in the journal's file, where the application's transactions
-// can't lock them; releases before 0.5 refuse to open such a journal. An existing installation
-// keeps the tables where they are: in the file of [Driver.OpenDB] (release 0.3), or in the file
-// with the suffix ".runtime.db" (release 0.4). Either file is checked as in OpenDB.
+// can't lock them. An existing installation keeps the tables where they are: in the file of
+// [Driver.OpenDB] (release 0.3), or in the file with the suffix ".runtime.db" (release 0.4). Either
+// file is checked as in OpenDB.
 //
 // Call OpenRuntimeDB before OpenDB. A new installation uses the journal's file only if at.Journal
 // is set, and the ".runtime.db" file otherwise. Keep transactions on the journal's file short,
@@ -138,7 +138,7 @@ func (j journalFile) arrange(s *survey) error {
 		s.observe(runtimeFile(), s.runtime)
 		return j.create(runtimeFile())
 	}
-	if s.runtime.exists { // the file has no data, but release 0.4 would use it after a downgrade
+	if s.runtime.exists { // an unused file without data, such as release 0.4 has left behind
 		for _, log := range []string{"-wal", "-shm", "-journal", ""} {
 			if err := os.Remove(j.path + runtimeFile().suffix + log); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w; the journal doesn't use this file, so move it away", err)

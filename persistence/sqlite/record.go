@@ -53,8 +53,8 @@ type record struct {
 	// journal's id.
 	stored int64
 	// expected is a bit set of the companion files that may hold data, and so must exist. It is
-	// stored as the journal's user_version, because release 0.4 checks that value, and sets the bit
-	// of each file that it opens.
+	// stored as the journal's user_version, where release 0.4 has already set the bit of each file that
+	// it opened.
 	expected int64
 }
 

@@ -53,8 +53,7 @@ const (
 	Unsubscribe
 	// Gateways is sent by the gateway. Text lists the advertised addresses of all gateways,
 	// separated by commas. The last Number of them are unreachable for the gateway, or are leaving.
-	// Up to release 0.9, gateways omit those and clients ignore Number. A full gateway sends this
-	// frame before it refuses a Hello.
+	// A full gateway sends this frame before it refuses a Hello.
 	Gateways
 	// Goodbye is sent by a stopping gateway, which still finishes the pending requests. The client
 	// replies with Goodbye as its last frame, and connects to another gateway.
@@ -63,7 +62,7 @@ const (
 	// reason. On a version mismatch, Number is the gateway's protocol version.
 	Refused
 	// Ping is a heartbeat, which both sides send. In a client's ping, Number increases as long as
-	// the client is reading; clients of release 0.3 send 0.
+	// the client is reading.
 	Ping
 	// Watch is sent by the client to be notified when the actor Target terminates. The client
 	// chooses Number to identify the watch.

@@ -195,8 +195,8 @@ func (c *Core) read(now time.Time) {
 	c.effects = append(c.effects, Read{Op{began: now}})
 }
 
-// write replaces the Owner of the record that was just read. Release 0.6 takes a list for the name
-// of a holder that never renews the lease, so the TTL must outlast ReleaseAfter.
+// write replaces the Owner of the record that was just read. If the owner is a node that holds the
+// lease as a lock, it never renews the lease, so the TTL must outlast ReleaseAfter.
 func (c *Core) write(now time.Time, owner string) {
 	next := lease.Record{Version: c.record.Version + 1, Owner: owner, Token: c.record.Token + 1, TTL: c.ReleaseAfter + c.Lease.TTL}
 	c.phase = writing
@@ -367,8 +367,9 @@ func (c *Core) with(now time.Time, holder string, losers []membership.Node) stri
 	return owner
 }
 
-// release empties a record that has served its purpose. After a rollback, nodes of release 0.6 would
-// otherwise find the lease taken for ever. Any member does this, because the leader may run 0.6.
+// release empties a record that has served its purpose. A node measures the age of a record from its
+// own first read. So a node that starts later would otherwise respect an expired lock for another
+// TTL, and could expel nobody meanwhile. Obsolete entries would likewise use up the list's capacity.
 func (c *Core) release(now time.Time, holder string) {
 	if c.record.Owner != "" && holder == "" && len(c.recent(now)) == 0 {
 		c.write(now, "")

@@ -17,8 +17,8 @@
 //   - Once links have been broken for StableAfter, a member keeps running only for [Settings].Grace
 //     after its latest read that showed it not to be expelled. A link to an Exiting member counts
 //     until that member is listed.
-//   - A lease that another node holds, as nodes of release 0.6 do, is respected until it has been
-//     unchanged for its TTL, or its holder is known to have stopped.
+//   - A lease that another node holds as a lock is respected until it has been unchanged for its TTL,
+//     or its holder is known to have stopped.
 //   - The protocol is deterministic.
 package expulsion
 

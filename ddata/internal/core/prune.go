@@ -78,8 +78,8 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	if len(gone) == 0 {
 		return
 	}
-	// Members of release 0.6 give the round's set to every value that they prune, so it must
-	// include all sets that the values already refer to.
+	// The round's set includes all sets that the values already refer to, because planPruning derives
+	// its budget for exact sets from the number of all retired replicas.
 	for set := range c.scan.sets { //det:ok a set, which is sorted
 		replicas, err := c.retired.Get(set)
 		if err != nil {

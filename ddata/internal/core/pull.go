@@ -40,8 +40,8 @@ func (c *Core) pullTimeout() time.Duration {
 	return min(max(c.cfg.ResendEvery*time.Duration(max(1, c.pulls-1)), 2*c.pageTook), 8*c.cfg.ResendEvery)
 }
 
-// answerPull sends a page, preceded by the sets of retired replicas that its values refer to. A new
-// node of release 0.6 would request only one set each time that it receives the page.
+// answerPull sends a page, preceded by the sets of retired replicas that its values refer to.
+// Otherwise the new node would have to request those sets, and then the page again.
 func (c *Core) answerPull(now time.Time, from membership.Node, m Pull, out *Output) {
 	p := c.page(m.After)
 	p.ZoneWait, p.StoreWait = remaining(now, c.zoneCopy.until), remaining(now, c.restart.until)

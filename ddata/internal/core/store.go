@@ -385,7 +385,7 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) Item {
 	}
 	i, err := c.loadRecord(now, r, out)
 	for _, set := range d.records[r.Key].sets {
-		// A writer of an earlier release doesn't notice if the set was deleted before it joined.
+		// A record that an earlier release has stored may refer to a set that had been deleted.
 		if d.sets[set].revision == 0 {
 			c.restoreSet(set)
 		}

@@ -96,9 +96,9 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 		return core.Sent{Parked: new(page.extent)}, nil
 	}
 	read := page.outline()
-	// Decrypt the messages, because a courier of release 0.6 parks returned messages still
-	// encrypted. If a message's key has been deleted, the message stays in the batch, and the
-	// receiver recognises it as a duplicate.
+	// Decrypt the messages, because the journal may hold returned messages that were parked while still
+	// encrypted, as couriers of release 0.6 did. If a message's key has been deleted, the message stays
+	// in the batch, and the receiver recognises it as a duplicate.
 	keys, err := timed(a.store, func(c context.Context) ([]usedKey, error) {
 		_, keys, err := a.store.decrypt(c, page.messages)
 		return keys, err

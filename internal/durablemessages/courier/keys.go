@@ -173,8 +173,8 @@ func (u *usedKeys) deleteAndSave(ctx context.Context, l *ledger, save core.Save)
 // lastDeletable returns the sequence number up to which one entity's encryption keys may be
 // deleted. keys lists the entity's keys that are known to be unneeded.
 //
-// Deleting a key also deletes all earlier keys. Normally those are unneeded too, but during a
-// rollback, a courier of release 0.6 may have parked a message without decrypting it.
+// Deleting a key also deletes all earlier keys. Normally those are unneeded too, but the journal may
+// hold a message that was parked without being decrypted, as couriers of release 0.6 did.
 func (l *ledger) lastDeletable(ctx context.Context, keys []usedKey) (last uint64, _ error) {
 	for _, k := range keys {
 		last = max(last, k.seq)

@@ -63,7 +63,8 @@ func TestARefusalWaitsForItsKeyAndOutlastsItsDeletedReceiver(t *testing.T) {
 	})
 }
 
-// A courier that can't read a key parks the message encrypted, exactly as a courier of release 0.6 does.
+// A courier that can't read a key parks the message encrypted, which is also how release 0.6 has
+// stored refusals.
 func TestTheKeyOfAMessageThatWasParkedEncryptedOutlastsLaterKeys(t *testing.T) {
 	converseOnce(t, func(c *conversation) {
 		keys := outbox.KeysID(outbox.Address{Type: "state", ID: "receiver"})

@@ -45,7 +45,7 @@ func DecodeKey(seq uint64, payload []byte) (*Key, error) {
 }
 
 // encryptedName replaces the name of the command in an encrypted message. No program registers it,
-// so a courier of release 0.6 parks such a message, and neither loses nor misreads it.
+// so a message that can't be decrypted is parked, and neither lost nor misread.
 const encryptedName = "troupe.outbox.Encrypted.v1"
 
 // Encrypted is the payload of the command in an encrypted message.
@@ -93,8 +93,8 @@ func (k *Key) Decrypt(e Encrypted) (Message, error) {
 }
 
 // ErrEncrypted explains why a message is still encrypted when it reaches its receiver.
-var ErrEncrypted = errors.New("the returned message is still encrypted, because its courier runs Troupe 0.6 or its key is damaged; " +
-	"update that node, or else reject the message, which loses its command")
+var ErrEncrypted = errors.New("the returned message is still encrypted, because its key is damaged; " +
+	"reject the message, which loses its command")
 
 func (k *Key) cipher() (cipher.AEAD, error) {
 	block, err := aes.NewCipher(k.secret)

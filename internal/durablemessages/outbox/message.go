@@ -97,8 +97,8 @@ type Message struct {
 	Carried wire.Carried
 }
 
-// emptyOutcome is the prefix of every stored [Message]. Release 0.5 decodes it as an empty list of
-// reminder changes and ignores the rest, so the record is harmless to that release.
+// emptyOutcome is the prefix of every stored [Message]. It is part of the stored format, and decodes
+// as an empty list of reminder changes.
 const emptyOutcome = "\x00\x00\x00"
 
 // Append appends the stored form of m.

@@ -4,8 +4,8 @@ import "strings"
 
 // The names under which a receiving entity stores the offset of the last durable message that it
 // has handled, among its positions in feeds. Each sending entity type takes two positions, because
-// a journal offset doesn't fit into one, and Troupe 0.5 would drop any other format from its
-// snapshots.
+// a journal offset doesn't fit into one. Stored snapshots contain these names, so they must not
+// change.
 const (
 	// LogPrefix begins the names of all positions that belong to durable messages.
 	LogPrefix = "\x00outbox."

@@ -6,7 +6,7 @@ import (
 )
 
 // EntityDetails holds the location of an entity, and the optional details that the request asked
-// for. The command troupe may also talk to a node of release 0.5, which sends only the location.
+// for.
 type EntityDetails struct {
 	Entity
 	Source    *EntitySource    `json:"source,omitempty"`

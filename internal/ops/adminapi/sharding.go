@@ -51,8 +51,7 @@ type Region struct {
 	ShardsStarted uint64 `json:"shardsStarted"`
 	ShardsStopped uint64 `json:"shardsStopped"`
 	ShardsStuck   uint64 `json:"shardsStuck"`
-	// BuiltIn is set if Troupe runs the entities for its own purposes. Nodes of release 0.8 and
-	// earlier never set it.
+	// BuiltIn is set if Troupe runs the entities for its own purposes.
 	BuiltIn bool `json:"builtIn,omitempty"`
 }
 

@@ -63,7 +63,7 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 			return result{}, errors.Join(err, cause)
 		}
 	}
-	return result{}, fmt.Errorf("%w: no host of the entities %q has read for this node, which takes release 0.6 or later: %v",
+	return result{}, fmt.Errorf("%w: no host of the entities %q has read for this node: %v",
 		persistence.ErrUnavailable, c.typeName, cause)
 }
 

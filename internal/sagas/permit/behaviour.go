@@ -39,7 +39,7 @@ func (*Behaviour) Evolve(q *Queue, e Event) *Queue {
 }
 
 // Tags implements [persistence.Tagger]. The tag makes projections of all events omit the limit's
-// events. Release 0.7 doesn't know their name, so after a rollback its projections would stop at them.
+// events, which aren't the application's.
 func (*Behaviour) Tags(Event) []string { return []string{journals.SystemTag} }
 
 // AcceptsLaterState implements [journals.LaterStateAcceptor]. The functions that the behaviour passes to

@@ -18,8 +18,7 @@ const (
 	// Credit is the receiver's acknowledgement. Received is the number of batches that have arrived
 	// without a gap, Consumed is how many of those are consumed, and Window is how much may be sent
 	// beyond the consumed ones. A reply to a probe echoes Probe and Sent. NeedsNoProbes is set if the
-	// receiver needs no probes to know that the sender is alive; a client or a plain remote peer
-	// of release 0.3 neither writes nor reads that field.
+	// receiver needs no probes to know that the sender is alive.
 	Credit Kind = 1
 	// Batch carries Count elements, of Size bytes in total, from the sender. Seq numbers the
 	// batches from 0. The final batch has Last set, and the producer's error in Err. If WantsCredit

@@ -311,7 +311,6 @@ func TestAClaimedSizeDoesNotWidenTheWindow(t *testing.T) {
 	require.ErrorIs(t, err, codec.ErrMalformed)
 }
 
-// A side that isn't supervised behaves like a client or a plain remote peer of release 0.3.
 func TestASilentStreamSendsNothingOnlyIfBothSidesAreSupervised(t *testing.T) {
 	for _, supervised := range [][2]bool{{true, true}, {true, false}, {false, true}} {
 		r := newRun(t, flow.Window{Elements: 8, Bytes: 100}, false)

@@ -42,7 +42,7 @@ func AppendString(b []byte, s string) []byte {
 // Greeting holds the fields of the hello frame, which opens a handshake. Zero values are sent
 // unchanged; no defaults are applied.
 type Greeting struct {
-	Version, Stream           byte // protocol version (1 in release 0.2), and kind of stream
+	Version, Stream           byte // protocol version, and kind of stream
 	System, Cluster, Addr, To string
 	UID                       uint64
 	Features                  byte

@@ -84,8 +84,8 @@ func (h *Header) read(r *wire.Reader) {
 // A message is encoded as its Header, followed by its fields in order. New fields must be added at
 // the end, where older nodes ignore them.
 
-// supportsLingering is a byte in every Register and Registered. Without it, releases 0.6 and 0.7
-// would conclude that the sender doesn't support linger groups.
+// supportsLingering is a filler byte in every Register and Registered. Nobody uses its value, but
+// release 0.10 reads the fields after it by position.
 const supportsLingering = 1
 
 // AppendWire appends Header, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping

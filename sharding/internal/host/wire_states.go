@@ -54,8 +54,8 @@ func appendAcceptsParts(b []byte, accepts bool) []byte {
 // readAcceptsParts reverses appendAcceptsParts.
 func readAcceptsParts(r *wire.Reader) bool { return r.Len() > 0 && r.Byte() == 1 }
 
-// AppendWire appends the shard, the epoch, a 1 and AcceptsParts. Without the 1, a former host of
-// release 0.6 or 0.7 would drop the shard's backlog instead of sending it.
+// AppendWire appends the shard, the epoch, a 1 and AcceptsParts. The 1 is a filler that release 0.10
+// sends too, so AcceptsParts can't take its place.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), 1)
 	return appendAcceptsParts(b, m.AcceptsParts), nil

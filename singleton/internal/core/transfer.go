@@ -58,7 +58,7 @@ const (
 	// Declined means that the successor is leaving, and will never deliver the messages.
 	Declined
 	// Uncounted means that the request has arrived, but the successor hasn't counted any messages.
-	// Release 0.6 and older always answer this way.
+	// Nodes answer this way, also under release 0.10, if a hand-over has no messages.
 	Uncounted
 )
 
