@@ -18,9 +18,7 @@ type Invite struct {
 	Created  int64
 	// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
 	Age time.Duration
-	// Size is the number of active, reachable members in the sender's cluster. Size and Stamp are
-	// 0 if that cluster runs release 0.4 or older. Its invitations still count, so that the receiver
-	// doesn't form a second cluster beside it.
+	// Size is the number of active, reachable members in the sender's cluster. It is at least 1.
 	Size int
 	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0
 	// without a journal.
@@ -32,9 +30,6 @@ func (Invite) message() {}
 // AppendWire appends the wire form.
 func (m Invite) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster)
-	if m.Size <= 0 {
-		return appendAge(b, m.Age), nil
-	}
 	b = wire.AppendUvarint(wire.AppendUvarint(b, uint64(max(m.Age, 0))), uint64(m.Size))
 	return wire.AppendUint64(b, uint64(m.Stamp)), nil
 }
@@ -44,10 +39,7 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readHeader(r)
 	m.Cluster, m.Age = readName(r), readAge(r)
-	m.Size, m.Stamp = 0, 0
-	if r.Err() == nil && r.Len() > 0 {
-		m.Size, m.Stamp = int(min(r.Uvarint(), math.MaxInt32/2)), int64(r.Uint64())
-	}
+	m.Size, m.Stamp = int(min(r.Uvarint(), math.MaxInt32/2)), int64(r.Uint64())
 	return r.Err()
 }
 

@@ -34,7 +34,7 @@ func samples(t testing.TB) []Message {
 		Welcome{a, b, s, 0}, Gossip{b, a, s}, Gossip{b, a, State{}},
 		Digest{a, b, 7, 0xdead, 0xbeef}, Seen{a, b, 7, 0xdead, nil}, Seen{a, b, 7, 0xdead, []byte{5}},
 		Delta{b, a, s.Created, 0xdead, 0xbeef, []byte{3}, []int{0, 2}, s}, Recent{b, a, 7, []uint64{0xbeef, 0xdead}}, Recent{b, a, 7, nil},
-		ExitingConfirmed{a, b, 7}, Farewell{a, b, 7}, Invite{a, b, "shop", 7, 0, 0, 0}, MetOtherCluster{a, b, 7, Node{"z:1", 9}, 8, true, false, ""},
+		ExitingConfirmed{a, b, 7}, Farewell{a, b, 7}, Invite{a, b, "shop", 7, 0, 3, 9}, MetOtherCluster{a, b, 7, Node{"z:1", 9}, 8, true, false, ""},
 		ZoneQuestion{a, "eu", 7, []ZoneMark{{"eu", 8, 0xdead}, {"", 9, 0xbeef}}},
 		ZoneAnswer{b, a, 7, []ZoneReport{{"", 0, s.Created, s}, {"us", time.Second, 9, State{}}}},
 	}

@@ -88,8 +88,7 @@ func (c *Core) size() (n int) {
 func isMuchSmaller(size, other int) bool { return 2*size <= other && size+2 <= other }
 
 // compare decides whether this cluster should shut down in favour of the cluster that sent m, and
-// why. The other cluster reaches the opposite conclusion from the same data. A cluster of release 0.4
-// sends no size and decides by age. Sizes are then ignored, or both clusters might keep running.
+// why. The other cluster reaches the opposite conclusion from the same data.
 func (c *Core) compare(m Invite) verdict {
 	switch {
 	case c.cfg.YieldFor < 0:
@@ -98,9 +97,9 @@ func (c *Core) compare(m Invite) verdict {
 		return fenced
 	case c.journal.stamp > m.Created:
 		return stays
-	case m.Size > 0 && isMuchSmaller(c.size(), m.Size):
+	case isMuchSmaller(c.size(), m.Size):
 		return smaller
-	case m.Size > 0 && isMuchSmaller(m.Size, c.size()):
+	case isMuchSmaller(m.Size, c.size()):
 		return stays
 	case c.isYounger(m.Created, m.Age):
 		return younger

@@ -103,9 +103,6 @@ func TestOfTwoClustersExactlyOneLoses(t *testing.T) {
 				y.journal.stamp = stamp
 				require.NotEqual(t, o.compare(invitation(y)) == stays, y.compare(invitation(o)) == stays, "%s against %s", older, newer)
 			}
-			y.journal.stamp = 0
-			require.Equal(t, stays, o.compare(Invite{Created: y.state.Created, Age: y.age()}), "release 0.4 decides by age")
-			require.Equal(t, younger, y.compare(Invite{Created: o.state.Created, Age: o.age()}), "release 0.4 decides by age")
 		}
 	}
 }
