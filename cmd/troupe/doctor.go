@@ -57,7 +57,7 @@ func examine(c *call, _ []string) error {
 	slots := make(chan struct{}, examinedAtOnce)
 	for i, node := range nodes {
 		slots <- struct{}{}
-		asking.Go(func() { all[i] = c.examine(node, address(m.SelfNode)); <-slots })
+		asking.Go(func() { all[i] = c.examine(node); <-slots })
 	}
 	asking.Wait()
 	found := diagnoses(all)
@@ -81,12 +81,8 @@ func allExamined(all []examination) bool {
 	return !slices.ContainsFunc(all, func(e examination) bool { return e.Error != "" })
 }
 
-func (c *call) examine(node, self string) examination {
-	path := "/api/v1/doctor"
-	if node != self { // older releases don't recognise their own address until they have joined
-		path += "?" + url.Values{"node": {node}}.Encode()
-	}
-	got, _, err := read[adminapi.Findings](c, path)
+func (c *call) examine(node string) examination {
+	got, _, err := read[adminapi.Findings](c, "/api/v1/doctor?"+url.Values{"node": {node}}.Encode())
 	if err != nil {
 		return examination{node, []adminapi.Finding{}, err.Error()}
 	}

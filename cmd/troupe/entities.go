@@ -51,7 +51,7 @@ func entityShow(c *call, args []string) error {
 		t.add("shard", e.Shard)
 		if e.Host == nil || e.Stored == nil || e.Reminders == nil || e.Stuck == nil || e.History == nil {
 			t.add("host", cmp.Or(e.Node, "unknown: "+e.Why))
-			t.add("state", "unknown: the node runs release 0.5 or older; ask an updated node")
+			t.add("state", "unknown: the node's answer lacks the details")
 			return
 		}
 		if isUnknown(e) {

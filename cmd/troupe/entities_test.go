@@ -82,9 +82,9 @@ func TestCommandsTakeTheNamesThatErrorsPrint(t *testing.T) {
 	})
 }
 
-func TestANodeOfAnEarlierReleaseShowsOnlyThePlaceOfAnEntity(t *testing.T) {
-	earlier := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+func TestAnAnswerWithoutDetailsShowsOnlyThePlaceOfAnEntity(t *testing.T) {
+	incomplete := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"type":"trip","id":"42","shard":57,"node":"10.0.0.4:2551","why":"the coordinator has said so"}`))
 	})
-	require.Regexp(t, `host +10.0.0.4:2551\nstate +unknown: the node runs release 0.5`, enter(handlers{"10.0.0.1:8558": earlier}, "troupe entity show trip 42"))
+	require.Regexp(t, `host +10.0.0.4:2551\nstate +unknown: the node's answer lacks the details`, enter(handlers{"10.0.0.1:8558": incomplete}, "troupe entity show trip 42"))
 }

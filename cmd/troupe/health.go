@@ -57,8 +57,7 @@ func (c *call) health() (adminapi.Health, error) {
 	if e, ok := errors.AsType[exit](err); err == nil || c.member != "" || ok && e.code == exitUnreachable {
 		return h, err
 	}
-	// There is no valid token, or the node runs an older release. Fall back to the probes, which
-	// need no token.
+	// The request was refused, normally for lack of a valid token. The probes need no token.
 	refusal := err
 	if h.Alive, err = c.probe("/alive"); err == nil {
 		h.Ready, err = c.probe("/ready")
@@ -98,9 +97,6 @@ func diagnostics(c *call, args []string) error {
 	archive, err := zip.NewReader(bytes.NewReader(body), int64(len(body)))
 	if err != nil {
 		return fmt.Errorf("%s sends no complete archive; in a large cluster, let each node write its own, with the settings management.reportsIn and management.reportOn: %w", c.base, err)
-	}
-	if len(archive.File) == 0 {
-		return fmt.Errorf("%s sends an empty archive: it runs an older version, and is no member. troupe health says why", c.base)
 	}
 	f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -52,7 +52,7 @@ func shardWhy(c *call, args []string) error {
 		for _, h := range s.Nodes {
 			groups := map[string][]int{}
 			for i, shard := range h.Shards {
-				why := "unknown to a coordinator of a release before 0.5"
+				why := "unknown"
 				if i < len(h.Why) {
 					why = h.Why[i]
 				}

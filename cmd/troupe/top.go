@@ -110,29 +110,12 @@ func (p *page) headline() string {
 	return printable(text)
 }
 
-// builtInTypes returns the set of entity types that Troupe runs for its own purposes. Nodes of
-// release 0.8 don't mark these types, so a mark from any node applies to all nodes.
-func (p *page) builtInTypes() map[string]bool {
-	builtIn := map[string]bool{}
-	for _, n := range p.now.nodes.Nodes {
-		if n.Figures == nil {
-			continue
-		}
-		for _, x := range n.Figures.Types {
-			builtIn[x.Type] = builtIn[x.Type] || x.BuiltIn
-		}
-	}
-	for _, x := range p.now.types.Types {
-		builtIn[x.Type] = builtIn[x.Type] || x.BuiltIn
-	}
-	return builtIn
-}
-
-// programEntities returns the number of entities on a node, without those of the types in builtIn.
-func programEntities(node adminapi.Figures, builtIn map[string]bool) int {
+// programEntities returns the number of entities on a node, without those that Troupe runs for its
+// own purposes.
+func programEntities(node adminapi.Figures) int {
 	entities := node.Entities
 	for _, x := range node.Types {
-		if builtIn[x.Type] {
+		if x.BuiltIn {
 			entities -= x.Entities
 		}
 	}
@@ -140,7 +123,6 @@ func programEntities(node adminapi.Figures, builtIn map[string]bool) int {
 }
 
 func (p *page) nodes() (t table) {
-	builtIn := p.builtInTypes()
 	t.add("NODE", "CPU", "HEAP", "MAILBOXES", "ENTITIES", "WAITING", "RECEIVED/S", "DEAD LETTERS", "LOST/S")
 	var failed []string
 	for _, n := range p.now.nodes.Nodes {
@@ -156,7 +138,7 @@ func (p *page) nodes() (t table) {
 		if !before.Time.IsZero() {
 			passed = now.Time.Sub(before.Time)
 		}
-		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), programEntities(now, builtIn),
+		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), programEntities(now),
 			now.MailboxMessages+now.Waiting, rate(now.Received, before.Received, passed), now.DeadLetters, rate(now.DeadLetters, before.DeadLetters, passed))
 	}
 	for _, why := range failed { // add errors last, because a one-cell row breaks the column alignment
@@ -168,15 +150,14 @@ func (p *page) nodes() (t table) {
 // types lists the program's entity types, followed by Troupe's own. That order makes a small
 // screen drop Troupe's own first.
 func (p *page) types() (t table) {
-	builtIn := p.builtInTypes()
 	t.add("ON "+p.now.of, "SHARDS", "ENTITIES", "WAITING")
 	for _, x := range p.now.types.Types {
-		if !builtIn[x.Type] {
+		if !x.BuiltIn {
 			t.add(x.Type, x.Shards, x.Entities, x.Waiting)
 		}
 	}
 	for _, x := range p.now.types.Types {
-		if builtIn[x.Type] {
+		if x.BuiltIn {
 			t.add(x.Type+" (Troupe's own)", x.Shards, x.Entities, x.Waiting)
 		}
 	}

@@ -80,22 +80,23 @@ func TestTopShowsTroupesOwnEntitiesApart(t *testing.T) {
 	})
 }
 
-func TestTopAppliesTheMarkOfOneNodeToOlderNodes(t *testing.T) {
+func TestTopSetsApartOnlyTheTypesThatAreMarkedAsTroupesOwn(t *testing.T) {
 	node := func(name string, marks bool) adminapi.Node[*adminapi.Figures] {
 		return adminapi.Node[*adminapi.Figures]{Node: name, Figures: &adminapi.Figures{
 			Entities: 14, Types: []adminapi.TypeFigures{{Type: "reminders-trip", Entities: 4, BuiltIn: marks}, {Type: "trip", Entities: 10}},
 		}}
 	}
-	p := page{now: sample{of: "old:1", sort: "oldest"}}
+	p := page{now: sample{of: "a:1", sort: "oldest"}}
 	p.now.types.Types = []adminapi.Region{{Type: "reminders-trip", Entities: 4}, {Type: "trip", Entities: 10}}
-	p.now.nodes.Nodes = append(p.now.nodes.Nodes, node("old:1", false))
+	p.now.nodes.Nodes = append(p.now.nodes.Nodes, node("a:1", false))
 	got := strings.Join(p.text(40), "\n")
-	require.Regexp(t, `(?m)^old:1 +0B +0B +14 `, got, "a name alone doesn't make a type Troupe's own")
+	require.Regexp(t, `(?m)^a:1 +0B +0B +14 `, got, "a name alone doesn't make a type Troupe's own")
 	require.NotContains(t, got, "Troupe's own")
 
-	p.now.nodes.Nodes = append(p.now.nodes.Nodes, node("new:1", true), adminapi.Node[*adminapi.Figures]{Node: "lost:1", Error: "no answer"})
+	p.now.types.Types[0].BuiltIn = true
+	p.now.nodes.Nodes = append(p.now.nodes.Nodes[:0], node("a:1", true), node("b:1", true), adminapi.Node[*adminapi.Figures]{Node: "lost:1", Error: "no answer"})
 	got = strings.Join(p.text(40), "\n")
-	require.Regexp(t, `(?m)^old:1 +0B +0B +10 .*\nnew:1 +0B +0B +10 `, got)
+	require.Regexp(t, `(?m)^a:1 +0B +0B +10 .*\nb:1 +0B +0B +10 `, got)
 	require.Regexp(t, `(?m)^trip +0 +10 +0\nreminders-trip \(Troupe's own\) +0 +4 +0$`, got)
 }
 
