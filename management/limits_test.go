@@ -66,7 +66,7 @@ func TestALimitIsCountedOnceAlthoughAllNodesDeclareIt(t *testing.T) {
 	})
 }
 
-// The answer of the second node has no limits, like that of a member of release 0.7.
+// The answer of the second node has no limits.
 func TestLimitsAreShownThroughANodeWithoutThemEvenIfOneDoesNotAnswer(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		desk, n := outboxtest.NewDesk(), nodes[1]

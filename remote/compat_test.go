@@ -17,8 +17,9 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// recordings hold the exact bytes that a node of release 0.2 sends to another node, and the bytes of
-// the answer. Every later release must understand the former and send the latter.
+// recordings hold the exact bytes that a node sends to another node, and the bytes of the answer.
+// They are the golden bytes of protocol 1, which release 0.10 speaks too, so this release must
+// understand the former and send the latter.
 var recordings = []struct{ title, said, answered string }{
 	{"ordinary",
 		"5452503100000056010101010473686f7003783a31000000000000004d0c746573742d636c75737465720000000000000000" +

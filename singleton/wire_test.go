@@ -53,7 +53,7 @@ func wireScope(t testing.TB) codec.Scope {
 
 func TestWireFormIsPinned(t *testing.T) { wiretest.Pinned(t, wireScope(t), golden) }
 
-func TestASuccessionOfRelease06NamesNoSender(t *testing.T) {
+func TestASuccessionWithoutMessagesNamesNoSender(t *testing.T) {
 	scope := wireScope(t)
 	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Succession.v1", []byte{3, 1, 7})
 	require.NoError(t, err)

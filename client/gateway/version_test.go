@@ -18,7 +18,7 @@ import (
 )
 
 func TestHellosOfEarlierAndLaterReleasesAreWelcome(t *testing.T) {
-	first, err := hex.DecodeString("010180a8d6b9070000000000") // the layout of release 0.2
+	first, err := hex.DecodeString("010180a8d6b9070000000000") // the fixed fields of protocol 1
 	require.NoError(t, err)
 	later := hello
 	later.Text, later.Body = "v1.9.0", []byte("a new field")

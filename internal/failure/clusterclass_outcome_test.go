@@ -148,7 +148,7 @@ func TestTheErrorOfAProducerIsInDoubt(t *testing.T) {
 	require.Equal(t, errclass.InDoubt, clusterclass.Of(last))
 }
 
-func TestOnlyABareDeadLetterFromAnEarlierReleaseIsNotDone(t *testing.T) {
+func TestOfUnmarkedRefusalsOnlyABareDeadLetterIsNotDone(t *testing.T) {
 	for text, want := range map[string]errclass.Class{
 		"dead letter: overloaded":              errclass.NotDone,
 		"ask /user/a: dead letter: overloaded": errclass.InDoubt,
@@ -162,10 +162,11 @@ func TestOnlyABareDeadLetterFromAnEarlierReleaseIsNotDone(t *testing.T) {
 	}
 }
 
-func TestAnEarlierReleaseIsToldThatAPassedOnErrorIsInDoubt(t *testing.T) {
+// Release 0.10 skips one fact after the one that marks the request as handled.
+func TestAPassedOnErrorHasTheSecondFactThatRelease010Skips(t *testing.T) {
 	sys := testkit.New(t)
 	passed := ask(t.Context(), spawn(t, sys, "", func(ctx *actor.Context) { ctx.Reply(actor.Failure{Err: actor.ErrOverloaded}) }))
 	sent, err := actor.Failure{Err: passed}.AppendWire(sys.Scope(), nil)
 	require.NoError(t, err)
-	require.Contains(t, string(sent), "\x04\x1a"+sys.Registry().ErrorNames(persistence.ErrInDoubt)[0])
+	require.Contains(t, string(sent), "\x06\x00\x04\x1a"+sys.Registry().ErrorNames(persistence.ErrInDoubt)[0])
 }

@@ -89,8 +89,8 @@ func (o *SQLOffsets) describe(ctx context.Context, table string, postgres bool) 
 	return t, err
 }
 
-// addSource adds the source column to a progress table that an earlier release created. Nodes of
-// that release keep working, because their statements list their columns explicitly.
+// addSource adds the source column to a progress table that an earlier release created. The stored
+// rows stay as they are.
 func (o *SQLOffsets) addSource(ctx context.Context, postgres bool) error {
 	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) (err error) {
 		if postgres { // limit the wait, because other projections queue behind ALTER TABLE
@@ -130,7 +130,7 @@ func (o *SQLOffsets) journalTable(ctx context.Context, id, schema string) (strin
 // choose returns the PostgreSQL table that already holds the named projection's progress, or else
 // the progress table in the journal's schema. Several tables are searched because earlier releases
 // used the standalone table troupe_projection if it existed, and otherwise the default schema. Rows
-// are never moved, so that nodes of those releases still find them.
+// are never moved, so release 0.10 still finds them in the same table.
 func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
 	journalTable, err := o.journalTable(ctx, c.source.Journal, c.schema)
 	named := "" // table used if Config.Journal once named the entities' journal directly

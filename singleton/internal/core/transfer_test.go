@@ -26,7 +26,7 @@ func TestABacklogTransferRetriesUntilConfirmedReturnedOrAbandoned(t *testing.T) 
 		"a lost message": {probe, send, sent, resend, resent, {Answered{5, Accepted, 5}, Confirmed{}}},
 		"a message that never arrives": {probe, send, sent, resend, resent,
 			{Answered{5, Incomplete, 4}, RequestConfirmation{6, 4, false}}, {Answered{6, Accepted, 4}, Confirmed{1}}},
-		"release 0.6, with a late answer": {probe, {Answered{1, Uncounted, 0}, SendBacklog{2, false}}, sent,
+		"an uncounted and late answer": {probe, {Answered{1, Uncounted, 0}, SendBacklog{2, false}}, sent,
 			{Answered{1, Uncounted, 0}, nil}, {Answered{3, Uncounted, 0}, Confirmed{}}},
 		"the successor dies":   {probe, send, sent, {Outlook{Next: c, Gone: true}, Recall{}}, next},
 		"it declines":          {probe, send, sent, {Answered{3, Declined, 5}, Recall{true}}, next},
