@@ -75,9 +75,7 @@
 //   - [Config].Finally runs after either outcome, and can't change the outcome. The saga ends only
 //     when that action has succeeded or was skipped. Only then does [Sagas.Wait] return the
 //     outcome, and only then can the saga be deleted.
-//   - A saga that began as linear stays linear. A node that runs Troupe 0.5 parks a branching saga.
-//     It still stores a cancellation, and one value of each signal, for the release that later
-//     continues the saga.
+//   - A saga that began as linear stays linear.
 //
 // # Duties
 //
@@ -111,9 +109,8 @@ package saga
 // entry in the index of unfinished sagas. So an unfinished saga is always either remembered by
 // sharding or recorded in the reminder store; see passivate.go.
 //
-// A branching saga also has a path, the list of its visits, and an inbox for its signals. It stores
-// extra events so that Troupe 0.5, which knows only linear sagas, parks it instead of running it
-// wrongly; see mirror.go.
+// A branching saga also has a path, the list of its visits, and an inbox for its signals. Its events
+// have a stored form of their own; see mirror.go.
 //
 // Durable messages use the deduplication of package persistence, so a saga's history may contain
 // bookkeeping records between its events, or even before its first event; see durable.go.

@@ -13,8 +13,8 @@ import (
 )
 
 // event is the single type in which all of a saga's events are stored. Its field names and kinds
-// must never change. Older releases ignore kinds that they don't know, so a saga that uses a new
-// kind must also make those releases park it; see mirror.go.
+// must never change. The previous release ignores kinds that it doesn't know, so a new kind must
+// either be harmless to ignore, or make that release park the saga.
 type event struct {
 	Kind eventKind `msgpack:"kind"`
 	At   time.Time `msgpack:"at"`
@@ -52,18 +52,17 @@ type event struct {
 	Signal []byte `msgpack:"signal,omitempty"`
 	Token  string `msgpack:"token,omitempty"`
 	// Certain indicates, in an event that parks a branching saga, that the step had no effect. The
-	// field InDoubt can't express this, because such events always set it for compatibility with
-	// nodes of release 0.5; see mirror.go.
+	// field InDoubt can't express this, because such events always have it set in the stored form; see
+	// branchingForm.
 	Certain bool `msgpack:"certain,omitempty"`
-	// Mirror marks an event that exists only so that release 0.5 computes the right status. Later
-	// releases ignore it.
+	// Mirror marks an event without any effect, which releases up to 0.10 store; see mirror.go.
 	Mirror bool `msgpack:"mirror,omitempty"`
 }
 
 // String describes the event, for the reports of the simulator.
 func (e event) String() string {
 	if e.Mirror {
-		return "mirror for release 0.5"
+		return "mirror without effect"
 	}
 	text := strings.TrimSpace(e.shownKind() + " " + e.shownStep())
 	if e.InDoubt && !e.Certain {
@@ -140,7 +139,7 @@ const (
 )
 
 // The event kinds that only branching sagas store. Most are a prefixed variant of a linear saga's
-// kind, so that release 0.5 ignores them.
+// kind.
 const (
 	pathPrefix eventKind = "path-"
 

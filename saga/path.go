@@ -19,10 +19,6 @@ type path struct {
 	closing bool      // the outcome is fixed, and only the final action remains
 	ended   bool
 	inbox   inbox
-	// old is the saga's state as a node of Troupe 0.5, which can't run branching sagas, would
-	// compute it from the same events. It determines which compatibility events must be stored; see
-	// mirror.go.
-	old progress
 }
 
 // visit is one execution of a step in a branching saga. Visits form an immutable linked list, which
@@ -143,7 +139,6 @@ func (p progress) applyBranching(e event) progress {
 	if p.path != nil {
 		q = *p.path
 	}
-	q.old = q.old.applyLinear(e)
 	p.path = &q
 	p.version++
 	if e.Mirror || q.ended {
@@ -159,7 +154,7 @@ func (p progress) applyBranching(e event) progress {
 		p.deadline = event{Until: q.Deadline}.until()
 	case pathSignalled:
 		q.inbox = q.inbox.with(sentSignal{e.Step, e.Signal}, e.Token)
-	case eventSignalled: // from release 0.5, which can't recognise a repetition
+	case eventSignalled: // stored by release 0.5, which didn't recognise a repetition
 		if l := (sentSignal{e.Step, e.JSON}); !p.repeatsValue(l) {
 			q.inbox = q.inbox.with(l, "")
 		}
@@ -168,11 +163,11 @@ func (p progress) applyBranching(e event) progress {
 			p = p.note(e)
 		}
 	case eventParked, eventIncompatible:
-		e.InDoubt = !e.Certain // release 0.5 knows nothing about the attempts, and is never certain
+		e.InDoubt = !e.Certain // the events that release 0.5 has stored are never certain
 		p = p.note(e)
 	case eventWaiting, eventFailed, eventResumed:
 		p = p.note(e)
-	case eventSkipped: // from release 0.5, where only a failed step can be skipped
+	case eventSkipped: // stored by release 0.5, where only a failed step could be skipped
 		if p.parking != eventParked || q.current == nil {
 			return p.note(event{Kind: eventResumed})
 		}

@@ -92,9 +92,7 @@ func (p progress) apply(e event) progress {
 	return p.applyLinear(e)
 }
 
-// applyLinear returns the progress of a linear saga after the event e. It must interpret events
-// exactly as release 0.5 does, because it is also used to predict how that release sees a branching
-// saga.
+// applyLinear returns the progress of a linear saga after the event e.
 func (p progress) applyLinear(e event) progress {
 	p.version++
 	p.updated = e.At

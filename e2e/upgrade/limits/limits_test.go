@@ -44,6 +44,13 @@ func (n *node) kill() (keys []string) {
 	return keys
 }
 
+// awaitCall waits until the current process has made the call with the key, now or earlier.
+func (n *node) awaitCall(key string) {
+	n.t.Helper()
+	made := func() bool { return strings.Contains(n.Output(), "call "+key+"\n") }
+	require.Eventually(n.t, made, patience, 10*time.Millisecond, "no call %s", key)
+}
+
 // await calls [baseline.Await] for a path of the node's current process.
 func await[Out any](n *node, path string, holds func(Out) bool) Out {
 	n.t.Helper()
@@ -104,4 +111,63 @@ func TestTheReleaseContinuesStoredBranchesAndLosesNoPermit(t *testing.T) {
 	n.awaitStatus("limited/cancelled", saga.Compensated)
 	n.awaitUse(0, 0)
 	require.Contains(t, n.kill(), "limited/cancelled/call:compensate")
+}
+
+// Release 0.10 stores extra "mirror" events for a branching saga, and this tree doesn't.
+func TestTheReleaseContinuesBranchingSagasAtEveryStage(t *testing.T) {
+	if !*fromBaseline {
+		t.Skip("it compiles the newest release; run it with -baseline")
+	}
+	released, working := baseline.Released(t).BuildCopy(t, ""), baseline.Working(t).Build(t, "e2e/upgrade/limits", "")
+	for title, programs := range map[string][2]string{"rollback": {working, released}, "update": {released, working}} {
+		t.Run(title, func(t *testing.T) {
+			kit := multinode.New(t, multinode.Config{Timeout: patience})
+			n := &node{t: t, kit: kit, data: filepath.Join(t.TempDir(), "limits.db"), listen: kit.FreeAddr(), endpoint: kit.FreeAddr()}
+			do := func(action, id string) { await[any](n, "/"+action+"/journey/"+id, nil) }
+			outcomes := map[string]saga.Status{
+				"running": saga.Completed, "waiting": saga.Completed, "completed": saga.Completed,
+				"cancelled": saga.Compensated, "compensating": saga.Compensated, "compensated": saga.Compensated,
+			}
+			requireOutcomes := func() {
+				for id, want := range outcomes {
+					n.awaitStatus("journey/"+id, want)
+				}
+			}
+
+			// Each saga stops at the stage that its id names, but "cancelled" only waits so far.
+			n.start(programs[0], "journey/running/book", "journey/compensating/book:compensate")
+			for id := range outcomes {
+				do("begin", id)
+				if id != "running" {
+					n.awaitStatus("journey/"+id, saga.Waiting)
+				}
+			}
+			do("pay", "completed")
+			do("cancel", "compensated")
+			do("cancel", "compensating")
+			n.awaitStatus("journey/completed", saga.Completed)
+			n.awaitStatus("journey/compensated", saga.Compensated)
+			n.awaitCall("journey/running/book")
+			n.awaitCall("journey/compensating/book:compensate")
+			n.kill()
+
+			n.start(programs[1])
+			do("pay", "running")
+			do("pay", "waiting")
+			do("cancel", "cancelled")
+			requireOutcomes()
+			calls := []string{
+				"journey/running/book", "journey/running/confirm", "journey/waiting/confirm",
+				"journey/cancelled/book:compensate", "journey/compensating/book:compensate",
+			}
+			for _, key := range calls {
+				n.awaitCall(key)
+			}
+			require.ElementsMatch(t, calls, n.kill())
+
+			n.start(programs[0])
+			requireOutcomes()
+			require.Empty(t, n.kill())
+		})
+	}
 }

@@ -22,8 +22,10 @@ import (
 // Order is the state of all sagas.
 type Order struct{ Results []string }
 
-// service runs the saga types "linear" and "branching", which have the step "ask", and "limited",
-// which has the step "call".
+const paid = saga.Signal[bool]("paid")
+
+// service runs the saga types "linear" and "branching", which have the step "ask", "limited",
+// which has the step "call", and "journey", a branching saga that waits for a signal between two steps.
 type service struct {
 	blocked string // comma-separated keys of the calls that never return
 	mux     *http.ServeMux
@@ -54,12 +56,18 @@ func (s *service) setup(n *troupe.Node) error {
 	linear.Timeout = time.Hour
 	branching := linear
 	branching.Choose = func(Order) string { return saga.End }
-	return errors.Join(s.limit(n, &limited),
+	book, confirm := limited, limited
+	book.Name, confirm.Name, confirm.Choose = "book", "confirm", branching.Choose
+	payment := saga.Await(paid, time.Hour, func(*Order, bool) error { return nil })
+	return errors.Join(s.start(n, "journey", book, payment, confirm), s.limit(n, &limited),
 		s.start(n, "limited", limited), s.start(n, "linear", linear), s.start(n, "branching", branching), n.Serve(s.mux))
 }
 
-func (s *service) start(n *troupe.Node, name string, step saga.Step[Order]) error {
-	sagas, err := troupe.Saga(n, name, []saga.Step[Order]{step})
+func (s *service) start(n *troupe.Node, name string, steps ...saga.Step[Order]) error {
+	sagas, err := troupe.Saga(n, name, steps)
+	s.handle("/pay/"+name+"/{id}", func(r *http.Request) (any, error) {
+		return nil, saga.Send(r.Context(), sagas, r.PathValue("id"), paid, true)
+	})
 	s.handle("/begin/"+name+"/{id}", func(r *http.Request) (any, error) { return nil, sagas.Begin(r.Context(), r.PathValue("id"), Order{}) })
 	s.handle("/cancel/"+name+"/{id}", func(r *http.Request) (any, error) { return nil, sagas.Cancel(r.Context(), r.PathValue("id"), "test") })
 	s.handle("/inspect/"+name+"/{id}", func(r *http.Request) (any, error) { return sagas.Inspect(r.Context(), r.PathValue("id")) })

@@ -60,19 +60,9 @@ var saga = area{
 		breaks: "a loop exceeds its limit",
 	}, {
 		name: "no-final-action-after-compensation", file: "saga/choose.go",
-		old:    `if q.Final != "" && !q.closing {`,
-		new:    `if q.Final != "" && !q.closing && q.old.cause == nil {`,
+		old:    `if q.closing || p.reversed {`,
+		new:    "if p.reversed {\n\t\treturn event{Kind: pathEnded}, nil\n\t}\n\tif q.closing {",
 		breaks: "a compensated saga ends without its final action",
-	}, {
-		name: "old-release-ends-a-wait", file: "saga/mirror.go",
-		old:    `case p.waiting && !old.signalled():`,
-		new:    `case p.waiting && !old.exists():`,
-		breaks: "release 0.5 compensates a branching saga whose sleep ends",
-	}, {
-		name: "old-release-reaches-the-end", file: "saga/mirror.go",
-		old:    `homeGuard = 1`,
-		new:    `homeGuard = 0`,
-		breaks: "release 0.5 reports a branching saga as compensated without running a compensation",
 	}, {
 		name: "interruption-is-forgotten", file: "saga/attempt.go",
 		old:    `if cause == nil || e.path == nil {`,
