@@ -75,6 +75,21 @@ func TestSecretMustBeStrong(t *testing.T) {
 	require.ErrorContains(t, Config{Secrets: []Secret{s, s, s}}.Validate(), "at most 2")
 }
 
+// Random bytes can happen to begin with a byte order mark. Other nodes derive their keys from all of
+// those bytes.
+func TestABinarySecretFileKeepsItsBytes(t *testing.T) {
+	const random = "\x80\x00k\xff9\r\n\xc3(T2\xfem\x00Q7\xed\xa0\x80z"
+	for _, mark := range []string{"", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf"} {
+		path := filepath.Join(t.TempDir(), "secret")
+		require.NoError(t, os.WriteFile(path, []byte(mark+random+"\r\n"), 0o600))
+		s, err := ReadSecret(path)
+		require.NoError(t, err)
+		want, err := proto.DeriveKeys([]byte(mark + random))
+		require.NoError(t, err)
+		require.Equal(t, want, s.material(), "%q", mark)
+	}
+}
+
 // guarded starts a node that requires its peers to prove a secret.
 func guarded(t *testing.T, cfg Config) *endpoint {
 	quiet := zerolog.Nop()
