@@ -14,6 +14,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/setting"
+	"github.com/troupe-go/troupe/internal/testing/testca"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember"
@@ -167,6 +169,28 @@ func TestASecretMeansTheSameEverywhere(t *testing.T) {
 			require.Len(t, c.Cluster.Remote.Secrets, 1)
 		})
 	}
+}
+
+func TestFilesAreReadInEachEncoding(t *testing.T) {
+	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	cert, key, authorities := dir.Files()
+	token := write(t, "token", randomText+"\n")
+	file := write(t, "shop.yaml", fmt.Sprintf(`
+cluster:
+  roles: [büro]
+management:
+  token: {file: %q}
+  tls: {certificate: %q, key: %q, authorities: %q}
+`, token, cert, key, authorities))
+	textfile.InEachEncoding(t, func(t *testing.T) {
+		var c Config
+		require.NoError(t, Load(file, &c))
+		require.Equal(t, []string{"büro"}, c.Cluster.Roles)
+		require.Equal(t, randomText, c.Management.Token)
+		require.NotNil(t, c.Management.TLS)
+	}, file, token, cert, key, authorities)
 }
 
 func TestNoErrorHasASecret(t *testing.T) {

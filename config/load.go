@@ -124,7 +124,7 @@ func (l Loader) decode(file string, into any) (*decoder, error) {
 	}
 	all := &value{source: file}
 	if file != "" {
-		content, err := setting.ReadFile(file)
+		content, err := setting.ReadText(file, setting.FileMax)
 		if err != nil {
 			return nil, fmt.Errorf("read configuration: %w", err)
 		}

@@ -39,7 +39,7 @@ var unreplaced = regexp.MustCompile(`^\$(?:\{\w+\}|\(\w+\))$`)
 // read returns the secret from its file or variable. It doesn't strip a byte order mark, or the
 // line break of a variable. Package remote ignores those characters, but needs the original bytes
 // as well, because nodes of release 0.10 dial with those first.
-func (s secret) read() (string, error) {
+func (s secret) read(readFile func(path string) (string, error)) (string, error) {
 	switch {
 	case unreplaced.MatchString(setting.Trim(s.given)):
 		return "", errors.New("has a placeholder that nothing has replaced; to name another variable, write {variable: NAME}")
@@ -48,8 +48,7 @@ func (s secret) read() (string, error) {
 	case (s.File == "") == (s.Variable == ""):
 		return "", errors.New("want either file or variable, which say where the secret is")
 	case s.File != "":
-		content, err := setting.ReadSecret(s.File)
-		return strings.TrimSpace(string(content)), err
+		return readFile(s.File)
 	case setting.Trim(os.Getenv(s.Variable)) != "":
 		return os.Getenv(s.Variable), nil
 	case variableName.MatchString(s.Variable):
@@ -59,7 +58,7 @@ func (s secret) read() (string, error) {
 }
 
 func (s secret) text() (secretText, error) {
-	t, err := s.read()
+	t, err := s.read(setting.ReadToken)
 	t = setting.Trim(t)
 	if strings.ContainsAny(t, "\x00\r\n") {
 		return "", errors.New("the secret must be one line in UTF-8, because it is sent in an HTTP header")
@@ -68,7 +67,10 @@ func (s secret) text() (secretText, error) {
 }
 
 func (s secret) shared() (remote.Secret, error) {
-	t, err := s.read()
+	t, err := s.read(func(path string) (string, error) {
+		content, err := setting.ReadBinarySecret(path)
+		return strings.TrimSpace(string(content)), err
+	})
 	if err != nil {
 		return remote.Secret{}, err
 	}

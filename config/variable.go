@@ -100,7 +100,7 @@ var foreign = regexp.MustCompile(`^TROUPE_((TOKEN|TOKEN_FILE|NODE|(\w*_)?SERVICE
 func (d *decoder) override(root *value) {
 	variables := os.Environ()
 	slices.SortFunc(variables, func(a, b string) int { // so that TROUPE_A is applied before TROUPE_A_B
-		return strings.Compare(strings.TrimPrefix(a, "\uFEFF"), strings.TrimPrefix(b, "\uFEFF"))
+		return strings.Compare(setting.Trim(a), setting.Trim(b))
 	})
 	for _, v := range variables {
 		name, content, _ := strings.Cut(v, "=")

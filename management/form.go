@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // bodyMax limits the body of a request, in bytes.
@@ -72,7 +74,7 @@ func readBody(r *http.Request, isMessage bool) (url.Values, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the body can't be read: %w", err)
 	}
-	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
+	text := bytes.TrimSpace(setting.DecodeText(body))
 	if len(text) == 0 {
 		return nil, nil
 	}

@@ -58,9 +58,10 @@ func NewSecret(b []byte) (Secret, error) {
 }
 
 // ReadSecret creates a secret from the content of the file at path, without leading and trailing
-// white space. It blocks while it reads the file.
+// white space. The content may be binary, so it isn't decoded as text. ReadSecret blocks while it
+// reads the file.
 func ReadSecret(path string) (Secret, error) {
-	b, err := setting.ReadSecret(path)
+	b, err := setting.ReadBinarySecret(path)
 	if err != nil {
 		return Secret{}, fmt.Errorf("read secret: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 var updateSchema = flag.Bool("schema.update", false, "write the schemas of messages to their files instead of comparing them")
@@ -29,10 +30,13 @@ func Schema(t testing.TB, reg *codec.Registry, file string) {
 	schemaFile(t, reg, file, *updateSchema)
 }
 
+// schemaMax is the size limit of a schema file in bytes.
+const schemaMax = 64 << 20
+
 func schemaFile(t testing.TB, reg *codec.Registry, file string, update bool) {
 	t.Helper()
 	is := applicationTypes(reg.Schema())
-	b, err := os.ReadFile(file)
+	b, err := setting.ReadText(file, schemaMax)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !missing {
 		t.Fatalf("read schema: %v", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 )
 
 // recorded is a fake test whose failures don't fail the real test.
@@ -85,4 +86,11 @@ func TestSchemaIgnoresTroupesOwnTypes(t *testing.T) {
 	r := &recorded{TB: t}
 	r.run(func() { schemaFile(r, after, file, false) })
 	require.False(t, r.failed, r.said)
+}
+
+func TestASchemaIsReadInEachEncoding(t *testing.T) {
+	reg, file := codec.NewRegistry(), filepath.Join(t.TempDir(), "schema.txt")
+	require.NoError(t, codec.Register[orderOld](reg, "shop.Order"))
+	schemaFile(t, reg, file, true)
+	textfile.InEachEncoding(t, func(t *testing.T) { schemaFile(t, reg, file, false) }, file)
 }

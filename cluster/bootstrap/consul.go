@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // Consul finds contact points in Consul's catalog. It returns all instances of a service, healthy
@@ -79,7 +80,7 @@ func (c Consul) instances(ctx context.Context) ([]instance, error) {
 		request.Path += "?" + url.Values{"tag": {c.Tag}}.Encode()
 	}
 	if c.TokenFile != "" {
-		token, err := platform.Secret(c.TokenFile)
+		token, err := setting.ReadToken(c.TokenFile)
 		if err != nil {
 			return nil, err
 		}

@@ -58,7 +58,7 @@ func newCall(sh shell, o options) (*call, error) {
 	}
 	c.url, c.base = c.base, redact.Address(c.base)
 	if o.certificate != "" {
-		own, err := tls.LoadX509KeyPair(o.certificate, o.certificate)
+		own, err := readKeyPair(o.certificate)
 		if err != nil {
 			return nil, fmt.Errorf("-certificate: %w", err)
 		}
@@ -70,6 +70,15 @@ func newCall(sh shell, o options) (*call, error) {
 	// Don't follow redirects, which could send the token to another server.
 	c.client = http.Client{Transport: c.http, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return c, c.findToken()
+}
+
+// readKeyPair reads a PEM file that contains both a certificate and its private key.
+func readKeyPair(path string) (tls.Certificate, error) {
+	text, err := setting.ReadText(path, setting.FileMax)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(text, text)
 }
 
 // staysOnThisMachine reports whether a request for u reaches its server without crossing a network. Names other than
@@ -109,11 +118,11 @@ func (c *call) findToken() error {
 	if c.token != "" || file == "" {
 		return nil
 	}
-	b, err := setting.ReadSecret(setting.Trim(file))
+	token, err := setting.ReadToken(setting.Trim(file))
 	if err != nil {
 		return fmt.Errorf("read the token: %w", err)
 	}
-	c.token, c.tokenSource = setting.Trim(string(b)), fileSource
+	c.token, c.tokenSource = token, fileSource
 	return nil
 }
 

@@ -2,9 +2,16 @@ package main
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/testca"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 func TestTheTokenCrossesANetworkUnencryptedOnlyOnRequest(t *testing.T) {
@@ -32,4 +39,18 @@ func TestTheTokenCrossesANetworkUnencryptedOnlyOnRequest(t *testing.T) {
 	received = ""
 	require.Contains(t, enter(h, "troupe -node ops:password@n1.test:8558 health"), "-node contains a password")
 	require.Empty(t, received)
+}
+
+func TestTheTokenAndTheCertificateAreReadInEachEncoding(t *testing.T) {
+	dir := testca.Dir(t.TempDir())
+	require.NoError(t, dir.Show(testca.New().Issue()))
+	cert, key, _ := dir.Files()
+	flags := options{node: "https://shop.example", timeout: 1, certificate: cert, tokenFile: filepath.Join(t.TempDir(), "token")}
+	require.NoError(t, os.WriteFile(cert, slices.Concat(testkit.Must(os.ReadFile(cert)), testkit.Must(os.ReadFile(key))), 0o600))
+	require.NoError(t, os.WriteFile(flags.tokenFile, []byte("from the file\n"), 0o600))
+	textfile.InEachEncoding(t, func(t *testing.T) {
+		c, err := newCall(shell{}, flags)
+		require.NoError(t, err)
+		require.Equal(t, "from the file", c.token)
+	}, cert, flags.tokenFile)
 }

@@ -3,11 +3,12 @@ package cassandra
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // login holds the credentials from the store's URL.
@@ -42,23 +43,12 @@ type fileError struct{ error }
 
 func (e fileError) Unwrap() error { return e.error }
 
-// fileMax is the maximum size in bytes of a password, key or certificate file.
-const fileMax = 4 << 20
-
 // readParameterFile reads the file that a parameter of the URL names. Errors omit the path, because
 // it may be a misplaced secret.
 func readParameterFile(parameter, path string) ([]byte, error) {
-	file, err := os.Open(path)
-	var content []byte
-	if err == nil {
-		defer file.Close()
-		content, err = io.ReadAll(io.LimitReader(file, fileMax+1))
-	}
+	content, err := storekit.ReadText(path)
 	if failed, ok := errors.AsType[*os.PathError](err); ok {
 		err = failed.Err
-	}
-	if len(content) > fileMax {
-		err = errors.New("it has more than 4 MiB")
 	}
 	if err != nil {
 		return nil, fileError{fmt.Errorf("the file of the parameter %s can't be read: %w", parameter, err)}

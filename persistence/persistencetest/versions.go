@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -140,10 +141,13 @@ func writeVersion(file string, events []persistence.Event) error {
 	return errors.Join(err, f.Close())
 }
 
+// versionMax is the size limit of a file of recorded events in bytes.
+const versionMax = 1 << 30
+
 func readVersions(dir string) (files [][]persistence.Event, err error) {
 	for {
 		file := filepath.Join(dir, fmt.Sprintf("%d.events", len(files)+1))
-		text, err := os.ReadFile(file)
+		text, err := setting.ReadText(file, versionMax)
 		if errors.Is(err, fs.ErrNotExist) {
 			break
 		}

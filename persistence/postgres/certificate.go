@@ -7,6 +7,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // ClientTLS exposes the store's client certificate, so that the doctor can warn before it expires.
@@ -18,7 +20,7 @@ func (s *Store) ClientTLS() *tls.Config {
 		return nil
 	}
 	return &tls.Config{GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		rest, err := os.ReadFile(file)
+		rest, err := storekit.ReadText(file)
 		chain := new(tls.Certificate)
 		for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
 			if block.Type == "CERTIFICATE" {

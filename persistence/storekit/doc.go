@@ -9,7 +9,7 @@
 // implements persistence.Notifier. [OnRelease] lets a store remove the head of an id that has
 // stored nothing. [Superseded] identifies deletions of outdated durable states, which lose no
 // information. [SkipsDeleted] lets a store omit deleted sagas from a list of ids. A store that is a
-// [StatsProvider] appears in its node's metrics.
+// [StatsProvider] appears in its node's metrics. [ReadText] reads a file with a password or a key.
 //
 // # Guarantees
 //
@@ -25,7 +25,7 @@
 //     store.
 package storekit
 
-// The package is a thin public layer over the internal packages paging, scan, provisional, notify
-// and sagalist. It converts between their types and its own, and adds no state or locks.
+// The package is a thin public layer over the internal packages paging, scan, provisional, notify,
+// sagalist and setting. It converts between their types and its own, and adds no state or locks.
 //
 // Start reading with replay.go, then source.go.

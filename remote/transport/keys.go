@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -70,7 +69,7 @@ type digest [sha256.Size]byte
 func (f keyFiles) digest() digest {
 	h := sha256.New()
 	for _, name := range []string{f.cert, f.key, f.authorities, f.revocations} {
-		b, _ := os.ReadFile(name)
+		b, _ := pemfile.Read(name)
 		sum := sha256.Sum256(b)
 		_, _ = h.Write(sum[:]) // never fails
 	}
@@ -272,11 +271,11 @@ func (f keyFiles) loadKeyPair() (tls.Certificate, error) {
 // readKeyPair is like tls.LoadX509KeyPair, but fails if a PEM block in certFile is damaged or
 // truncated.
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := os.ReadFile(certFile)
+	cert, err := pemfile.Read(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := os.ReadFile(keyFile)
+	key, err := pemfile.Read(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -287,7 +286,7 @@ func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 }
 
 func readAuthorities(file string) ([]*x509.Certificate, error) {
-	b, err := os.ReadFile(file)
+	b, err := pemfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("load authorities: %w", err)
 	}

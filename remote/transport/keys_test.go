@@ -1,13 +1,17 @@
 package transport
 
 import (
+	"encoding/pem"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/testing/testca"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 )
 
 func TestKeyWatchLoadsWhatHasChanged(t *testing.T) {
@@ -60,4 +64,24 @@ func TestUnusableKeyFilesAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, keys.SetRevocationList("none"), os.ErrNotExist)
 	require.NoError(t, keys.Reload(), "a list that can't be read is not remembered")
+}
+
+func TestKeyFilesAreReadInEachEncoding(t *testing.T) {
+	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	cert, key, authorities := dir.Files()
+	revocations, revoked := filepath.Join(t.TempDir(), "revoked"), ca.Issue().Leaf
+	require.NoError(t, os.WriteFile(revocations, ca.Revoke(revoked), 0o600))
+	test := func(t *testing.T) {
+		keys, err := LoadKeys(cert, key, authorities)
+		require.NoError(t, err)
+		require.NoError(t, keys.SetRevocationList(revocations))
+		require.Len(t, concurrent.Load(&keys.loaded).revoked, 1)
+	}
+	textfile.InEachEncoding(t, test, cert, key, authorities, revocations)
+
+	block, _ := pem.Decode(ca.Revoke(revoked))
+	require.NoError(t, os.WriteFile(revocations, block.Bytes, 0o600))
+	t.Run("a revocation list in binary DER", test)
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/troupe-go/troupe/internal/ops/pemfile"
@@ -32,7 +31,7 @@ func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]s
 	if file == "" {
 		return revoked, nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := pemfile.Read(file)
 	if err != nil {
 		return revoked, fmt.Errorf("load revocations: %w", err)
 	}

@@ -3,11 +3,12 @@ package etcdtoken
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 const (
@@ -93,13 +94,9 @@ func (k *Keeper) Token(ctx context.Context, signIn SignIn) (*Token, error) {
 // true, it returns the error of latest. Otherwise it waits until refusalPause has passed since the
 // refusal, and then signs in.
 func (k *Keeper) renew(ctx context.Context, signIn SignIn, latest *refusal, meanwhile bool) (*Token, error) {
-	content, err := os.ReadFile(k.passwordFile)
+	password, err := setting.ReadToken(k.passwordFile)
 	if err != nil {
 		return nil, err
-	}
-	password := strings.TrimSpace(string(content))
-	if password == "" {
-		return nil, fmt.Errorf("%s is empty", k.passwordFile)
 	}
 	if latest != nil && latest.password == password {
 		if meanwhile {

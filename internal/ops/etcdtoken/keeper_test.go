@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 )
 
 func ExampleIsRefusal() {
@@ -73,4 +74,17 @@ func TestAMinuteOfTimeoutsCausesFewSignIns(t *testing.T) {
 			require.Equal(t, want, sent, text)
 		})
 	}
+}
+
+func TestThePasswordIsReadInEachEncoding(t *testing.T) {
+	file := passwordFile(t, "sésame\n")
+	textfile.InEachEncoding(t, func(t *testing.T) {
+		var sent string
+		_, err := etcdtoken.New("ann", file).Token(t.Context(), func(_ context.Context, password string) (string, error) {
+			sent = password
+			return "token.1", nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, "sésame", sent)
+	}, file)
 }

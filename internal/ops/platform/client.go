@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -200,18 +199,4 @@ func Reason(err error) error {
 		return failed.Err
 	}
 	return err
-}
-
-// Secret reads a token or password from the file at path, and trims white space. An empty file is
-// an error.
-func Secret(path string) (string, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	secret := strings.TrimSpace(string(text))
-	if secret == "" {
-		return "", fmt.Errorf("%s is empty", path)
-	}
-	return secret, nil
 }

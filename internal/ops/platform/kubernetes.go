@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // Kubernetes is a client of the Kubernetes API with the rights of a service account. It is
@@ -113,7 +115,7 @@ func (k *Kubernetes) Check() error {
 
 // file returns the contents of the named file in the service account's directory.
 func (k *Kubernetes) file(name string) (string, error) {
-	text, err := Secret(k.path(name))
+	text, err := setting.ReadToken(k.path(name))
 	if err != nil {
 		return "", fmt.Errorf("%w: this needs a pod whose service account is mounted", err)
 	}

@@ -6,7 +6,8 @@
 // values of enumerations.
 //
 // Files, environment variables and flags share the parsers, such as [ParseDuration] and
-// [Addresses], so a value means the same in all of them.
+// [Addresses], so a value means the same in all of them. [ReadText] reads the text files that
+// users supply, so that all of those may have the same encodings.
 //
 // Nodes exchange settings as text, also between releases, so the way in which a value is formatted
 // must not change. Different texts may still mean the same value. Nodes recognise that in two ways:

@@ -10,7 +10,7 @@ import (
 )
 
 // Trim removes the white space, line breaks and byte order marks that editors and shells leave
-// around a value.
+// around a value. An environment variable or a flag has such a mark if it was set from a file.
 func Trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 )
 
 func TestDurationsAreParsedInTheirUsualSpellings(t *testing.T) {
@@ -55,14 +57,36 @@ func TestListsOfAddressesAreParsedInTheirUsualSpellings(t *testing.T) {
 }
 
 func TestErrorsOfSecretFilesNameThePathButNoSecret(t *testing.T) {
-	_, err := ReadSecret("/kX9vT2mQ7/Lp4ZrB8nYc")
-	require.ErrorIs(t, err, os.ErrNotExist)
-	require.NotContains(t, err.Error(), "kX9v")
+	for _, read := range []func(string) error{
+		func(path string) error { _, err := ReadToken(path); return err },
+		func(path string) error { _, err := ReadBinarySecret(path); return err },
+	} {
+		err := read("/kX9vT2mQ7/Lp4ZrB8nYc")
+		require.ErrorIs(t, err, os.ErrNotExist)
+		require.NotContains(t, err.Error(), "kX9v")
 
-	path := filepath.Join(t.TempDir(), "Token")
-	_, err = ReadSecret(path)
-	require.ErrorContains(t, err, path)
-	require.NoError(t, os.WriteFile(path, make([]byte, FileMax+1), 0o600))
-	_, err = ReadSecret(path)
-	require.ErrorContains(t, err, "limit of 1 MiB")
+		path := filepath.Join(t.TempDir(), "Token")
+		require.ErrorContains(t, read(path), path)
+		require.NoError(t, os.WriteFile(path, make([]byte, FileMax+1), 0o600))
+		require.ErrorContains(t, read(path), "limit of 1 MiB")
+	}
+}
+
+func TestATokenIsReadInEachEncoding(t *testing.T) {
+	token, empty := filepath.Join(t.TempDir(), "token"), filepath.Join(t.TempDir(), "empty")
+	require.NoError(t, os.WriteFile(token, []byte("sésame🔑\n"), 0o600))
+	require.NoError(t, os.WriteFile(empty, []byte("\n"), 0o600))
+	textfile.InEachEncoding(t, func(t *testing.T) {
+		got, err := ReadToken(token)
+		require.NoError(t, err)
+		require.Equal(t, "sésame🔑", got)
+		_, err = ReadToken(empty)
+		require.ErrorContains(t, err, "is empty")
+	}, token, empty)
+}
+
+func TestTextWithoutAByteOrderMarkKeepsItsBytes(t *testing.T) {
+	for _, text := range []string{"", "a", "s\xe9same", "0\x82\x01\x00\xff\xfe"} {
+		require.Equal(t, text, string(DecodeText([]byte(text))))
+	}
 }

@@ -234,8 +234,9 @@ var foreign = map[string][]string{
 	"github.com/jackc/pgx/v5":                     {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                          {"persistence/sqlite", "examples"},
 	"golang.org/x/sys":                            {"internal/ops/httpserver", "internal/ops/sockets"}, // for options of sockets, in place of deprecated calls of package syscall
-	"golang.org/x/tools":                          {"cmd/troupe"},                                      // troupe vet; no library imports it
-	"golang.org/x/mod":                            {"cmd/troupe", "internal/tools/release"},            // x/tools requires it anyway
+	"golang.org/x/text":                           {"internal/ops/setting"},
+	"golang.org/x/tools":                          {"cmd/troupe"},                           // troupe vet; no library imports it
+	"golang.org/x/mod":                            {"cmd/troupe", "internal/tools/release"}, // x/tools requires it anyway
 	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
 	"github.com/danielgtaylor/huma/v2":            {"httpapi"}, // a module of its own
 	"connectrpc.com":                              {"examples/grpc"},

@@ -1,0 +1,46 @@
+package textfile
+
+import (
+	"encoding/binary"
+	"os"
+	"strings"
+	"testing"
+	"unicode/utf16"
+)
+
+// InEachEncoding runs test as a subtest for each encoding. Before each run, it converts the files,
+// which must contain UTF-8, to that encoding, with the line endings of Windows.
+func InEachEncoding(t *testing.T, test func(t *testing.T), files ...string) {
+	t.Helper()
+	texts := make([]string, len(files))
+	for i, file := range files {
+		content, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[i] = strings.ReplaceAll(string(content), "\n", "\r\n")
+	}
+	for _, encoding := range []struct {
+		name   string
+		encode func(string) []byte
+	}{
+		{"UTF-8", func(s string) []byte { return []byte(s) }},
+		{"UTF-8 with a byte order mark", func(s string) []byte { return []byte("\uFEFF" + s) }},
+		{"UTF-16LE", func(s string) []byte { return toUTF16(binary.LittleEndian, s) }},
+		{"UTF-16BE", func(s string) []byte { return toUTF16(binary.BigEndian, s) }},
+	} {
+		for i, file := range files {
+			if err := os.WriteFile(file, encoding.encode(texts[i]), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		t.Run(encoding.name, test)
+	}
+}
+
+func toUTF16(order binary.AppendByteOrder, s string) (b []byte) {
+	for _, unit := range utf16.Encode([]rune("\uFEFF" + s)) {
+		b = order.AppendUint16(b, unit)
+	}
+	return b
+}

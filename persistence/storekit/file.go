@@ -1,0 +1,9 @@
+package storekit
+
+import "github.com/troupe-go/troupe/internal/ops/setting"
+
+// ReadText reads a text file that a store's settings name, such as a password or a PEM file, in the
+// same way as Troupe reads its own. The file may have a byte order mark, which is removed, and with
+// that mark it may be in UTF-16, which is converted to UTF-8. ReadText fails if the file is larger
+// than 4 MiB. Each error is an [io/fs.PathError].
+func ReadText(path string) ([]byte, error) { return setting.ReadText(path, 4<<20) }
