@@ -4,6 +4,9 @@ package main
 
 import "os"
 
-// notifyResized does nothing on this platform. The full-screen display needs the command stty,
-// which only Unix systems have.
+// hasFullScreen is false because a console of Windows may print escape sequences instead of obeying
+// them, and sends no signal when it is resized.
+const hasFullScreen = false
+
+// notifyResized does nothing on this platform.
 func notifyResized(chan<- os.Signal) {}

@@ -2,15 +2,15 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/term"
 
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
@@ -19,53 +19,51 @@ import (
 // makes a node iterate over all its actors.
 const minEvery = 500 * time.Millisecond
 
-// screen is a terminal in full-screen mode, as used by "troupe top". It is configured through the
-// command stty, which every Unix has, to avoid system-specific libraries.
+// ctrlC is the byte that a terminal in raw mode delivers for Ctrl-C, instead of sending a signal.
+const ctrlC = 3
+
+// screen is a terminal in full-screen mode, as used by "troupe top".
 type screen struct {
 	tty           *os.File
-	before        string // original stty settings of the terminal, restored by close
+	before        *term.State // original mode of standard input; nil if that isn't a terminal
 	width, height int
 }
 
 // openScreen switches the terminal that out writes to into full-screen mode. It returns nil if out
-// isn't a terminal.
+// isn't a terminal, or if this platform has no such mode.
 func openScreen(out io.Writer) *screen {
 	tty, ok := out.(*os.File)
-	if !ok {
+	if !ok || !hasFullScreen {
 		return nil
 	}
 	s := &screen{tty: tty}
 	if !s.measure() {
 		return nil
 	}
-	s.before, _ = s.stty("-g")
-	_, _ = s.stty("-icanon", "-echo", "min", "1") // deliver each key without waiting for Enter
-	s.write("\x1b[?1049h\x1b[?25l")               // switch to the alternate screen and hide the cursor
+	// Raw mode delivers each key without waiting for Enter. If standard input is redirected, this
+	// fails, and Ctrl-C still ends the display through its signal.
+	s.before, _ = term.MakeRaw(int(os.Stdin.Fd()))
+	s.write("\x1b[?1049h\x1b[?25l") // switch to the alternate screen and hide the cursor
 	return s
 }
 
-// close restores the terminal's previous contents and settings.
+// close restores the terminal's previous contents and mode.
 func (s *screen) close() {
 	s.write("\x1b[?25h\x1b[?1049l")
-	_, _ = s.stty(s.before)
+	if s.before != nil {
+		_ = term.Restore(int(os.Stdin.Fd()), s.before) // fails only if the terminal is gone
+	}
 }
 
-func (s *screen) stty(args ...string) (string, error) {
-	cmd := exec.Command("stty", args...)
-	cmd.Stdin = s.tty
-	out, err := cmd.Output()
-	return strings.TrimSpace(string(out)), err
-}
-
-// measure updates s.width and s.height. It returns false if s.tty isn't a terminal or its size is
-// unknown.
+// measure updates s.width and s.height. It returns false, and changes nothing, if s.tty isn't a
+// terminal or its size is unknown.
 func (s *screen) measure() bool {
-	size, err := s.stty("size")
-	if err != nil {
+	width, height, err := term.GetSize(int(s.tty.Fd()))
+	if err != nil || width <= 0 || height <= 0 {
 		return false
 	}
-	n, _ := fmt.Sscan(size, &s.height, &s.width)
-	return n == 2 && s.height > 0 && s.width > 0
+	s.width, s.height = width, height
+	return true
 }
 
 // write writes text to the terminal. It ignores errors, because there is nowhere else to report
@@ -139,7 +137,7 @@ func live(c *call, s *screen, p *page) error {
 			}
 		case key := <-keys:
 			switch {
-			case key == 'q':
+			case key == 'q' || key == ctrlC:
 				return nil
 			case key == 'n' && len(p.now.members.Members) > 0:
 				of = nextMember(p.now.members, of)

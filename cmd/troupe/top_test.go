@@ -167,7 +167,7 @@ func TestTopFollowsKeysAndResizesAndRestoresTheTerminal(t *testing.T) {
 	require.NoError(t, err)
 	term.tmux("new-session", "-d", "-x", "100", "-y", "20", "-e", asProgram+"=1", "-e", "TROUPE_NODE=unix:"+socket, "-e", "PROGRAM="+program, "sh")
 	defer term.tmux("kill-server")
-	term.tmux("send-keys", `echo be''fore; "$PROGRAM" top -every 500ms; echo ended with $?`, "Enter")
+	term.tmux("send-keys", `echo be''fore; PATH= "$PROGRAM" top -every 500ms; echo ended with $?`, "Enter")
 	shown := term.sees("1 member, leader "+cl.Self().Addr, "the fullest mailbox first", "/user/checkout", keysHelp)
 	require.NotContains(t, shown, "before")
 
@@ -178,10 +178,15 @@ func TestTopFollowsKeysAndResizesAndRestoresTheTerminal(t *testing.T) {
 	term.tmux("resize-window", "-x", "30", "-y", "12")
 	require.Len(t, strings.Split(strings.TrimSpace(term.sees("1 member", keysHelp[:30])), "\n"), 12)
 	term.tmux("resize-window", "-x", "100", "-y", "20")
+	term.tmux("send-keys", "C-c")
+	term.sees("before", "ended with 0")
+
+	term.tmux("send-keys", `"$PROGRAM" top -every 500ms; echo quit with $?`, "Enter")
+	term.sees(keysHelp)
 	require.NoError(t, server.Close())
 	term.sees("dial unix " + socket)
 	term.tmux("send-keys", "q")
-	term.sees("before", "ended with 0")
+	term.sees("before", "quit with 0")
 	term.tmux("send-keys", "echo ty''ped", "Enter") // the terminal must echo input again
 	term.sees("echo ty''ped")
 }
