@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+	"github.com/dustin/go-humanize"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -164,23 +164,13 @@ func settingRules(appendBytesMax int) []settingRule {
 			advice:      "run nodetool repair --full -pr on each server, set paxos_variant to v2 in cassandra.yaml, and restart the servers one by one"},
 		{code: "append-size", names: []string{"max_mutation_size", "native_transport_max_frame_size", "native_transport_max_message_size"},
 			dangerous: func(v string) bool {
-				size, ok := parseSize(v)
-				return ok && size < int64(needed)
+				size, err := humanize.ParseBytes(v) // the servers print sizes such as 16MiB
+				return err == nil && size < uint64(needed)
 			},
 			consequence: fmt.Sprintf("a large append within Config.AppendBytesMax, which is %d, can fail in doubt", appendBytesMax),
 			advice: fmt.Sprintf("have the program lower AppendBytesMax, or raise the setting in cassandra.yaml to at least %dMiB; commitlog_segment_size must be at least twice max_mutation_size",
 				(needed+1<<20-1)>>20)},
 	}
-}
-
-// parseSize reads a size as the servers print it, such as 16MiB.
-func parseSize(text string) (bytes int64, ok bool) {
-	for i, unit := range []string{"B", "KiB", "MiB", "GiB"} {
-		if number, err := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64); err == nil {
-			return number << (10 * i), true
-		}
-	}
-	return 0, false
 }
 
 func readSettings(ctx context.Context, s server, rules []settingRule) (map[string]string, error) {

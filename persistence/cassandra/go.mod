@@ -4,6 +4,7 @@ go 1.27.0
 
 require (
 	github.com/apache/cassandra-gocql-driver/v2 v2.2.0
+	github.com/dustin/go-humanize v1.1.0
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/stretchr/testify v1.12.1
 	github.com/troupe-go/troupe v0.0.0-20270108115905-14485d875cb8

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // ErrRange reports a value that doesn't fit into its type.
@@ -17,7 +19,8 @@ const decimal = `(\d+(?:_\d+)*(?:\.\d*)?|\.\d+)`
 var (
 	durationTerm = regexp.MustCompile(`^` + decimal + `\s*([a-zA-Zµμ]+)\s*`)
 	isoDuration  = regexp.MustCompile(`^P(\d+[WD])?(?:T((?:\d+(?:\.\d+)?[HMS])+))?$`)
-	sizeText     = regexp.MustCompile(`^([-+]?)` + decimal + `\s*([a-z]*)$`)
+	// sizeText captures the sign, the number and the unit's prefix of a size in lower case.
+	sizeText = regexp.MustCompile(`^([-+]?)` + decimal + `\s*(|[kmgt]i?|kibi|mebi|gibi|tebi|kilo|mega|giga|tera)b?(?:byte)?(?:bytes)?$`)
 
 	errDuration = errors.New("want a time with its unit, such as 500ms, 10s or 2h")
 	errSize     = errors.New("want a size with its unit, such as 512KiB or 4MiB")
@@ -46,7 +49,7 @@ func ParseDuration(s string) (time.Duration, error) {
 		sum.Add(sum, scale(term[1], int64(durationUnit(term[2]))))
 		s = s[len(term[0]):]
 		if s == "" {
-			n, err := truncate(sum, negative)
+			n, err := signed(new(big.Int).Quo(sum.Num(), sum.Denom()), negative)
 			return time.Duration(n), err
 		}
 	}
@@ -82,23 +85,24 @@ func ParseSize(s string) (int64, error) {
 	if parts == nil {
 		return 0, errSize
 	}
-	negative, number := parts[1] == "-", parts[2]
-	unit := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(parts[3], "bytes"), "byte"), "b")
-	if unit == "" {
-		if n := scale(number, 1); n.IsInt() {
-			return truncate(n, negative)
-		}
+	sign, number, prefix := parts[1], parts[2], parts[3]
+	unit := "B"
+	if prefix != "" {
+		unit = strings.ToUpper(prefix[:1]) + "iB"
+	}
+	_, fraction, _ := strings.Cut(number, ".")
+	switch {
+	case prefix == "" && strings.Trim(fraction, "0") != "": // a fraction of a byte
+		return 0, errSize
+	case prefix != "" && !strings.HasSuffix(prefix, "i"):
+		return 0, fmt.Errorf("the unit can mean powers of 1000 or of 1024: write %s%s, or a number of bytes", number, unit)
+	}
+	// Unlike ParseBytes, ParseBigBytes doesn't round a fraction to a float64.
+	n, err := humanize.ParseBigBytes(strings.ReplaceAll(number, "_", "") + unit)
+	if err != nil {
 		return 0, errSize
 	}
-	for i, prefix := range []struct{ binary, decimal string }{{"kibi", "kilo"}, {"mebi", "mega"}, {"gibi", "giga"}, {"tebi", "tera"}} {
-		switch letter := prefix.binary[:1]; unit {
-		case letter + "i", prefix.binary:
-			return truncate(scale(number, 1<<(10*(i+1))), negative)
-		case letter, prefix.decimal:
-			return 0, fmt.Errorf("the unit can mean powers of 1000 or of 1024: write %s%siB, or a number of bytes", number, strings.ToUpper(letter))
-		}
-	}
-	return 0, errSize
+	return signed(n, sign == "-")
 }
 
 // scale returns the exact product of number and unit. number must match the regular expression in
@@ -110,8 +114,8 @@ func scale(number string, unit int64) *big.Rat {
 	return new(big.Rat).SetFrac(n.Mul(n, big.NewInt(unit)), divisor)
 }
 
-func truncate(r *big.Rat, negative bool) (int64, error) {
-	n := new(big.Int).Quo(r.Num(), r.Denom())
+// signed returns n or its negation, or [ErrRange] if that doesn't fit into an int64.
+func signed(n *big.Int, negative bool) (int64, error) {
 	if negative {
 		n.Neg(n)
 	}

@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -32,6 +33,8 @@ func TestDurationsAreParsedInTheirUsualSpellings(t *testing.T) {
 func TestSizesAreParsedInTheirUsualSpellings(t *testing.T) {
 	for text, want := range map[string]int64{
 		"4096": 4096, "010": 10, "-1": -1, "1_024 bytes": 1024, "7B": 7, "64Mi": 64 << 20, "64 mib": 64 << 20, "1.5GiB": 3 << 29, "2 kibibytes": 2048,
+		"+3Ki": 3072, "-1.5Ki": -1536, ".5MiB": 1 << 19, "5.": 5, "5.0 byte": 5, "0.1KiB": 102, "-0.1KiB": -102, "010KiB": 10240, "1 tebi": 1 << 40,
+		"0.99999999999999999999KiB": 1023, "9223372036854775807": math.MaxInt64, "-8388608TiB": math.MinInt64,
 	} {
 		got, err := ParseSize(text)
 		require.NoError(t, err, text)
@@ -39,6 +42,7 @@ func TestSizesAreParsedInTheirUsualSpellings(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"4MB": "write 4MiB", "4k": "write 4KiB", "1.5": "unit", "1,5GiB": "unit", "MiB": "unit", "9999999TiB": "out of range",
+		"2 gigabytes": "write 2GiB", "1,024": "unit", "1e3": "unit", "0.5B": "unit", "8388608TiB": "out of range",
 	} {
 		_, err := ParseSize(text)
 		require.ErrorContains(t, err, want, text)

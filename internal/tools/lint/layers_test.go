@@ -236,6 +236,7 @@ var foreign = map[string][]string{
 	"golang.org/x/sys":                            {"internal/ops/httpserver", "internal/ops/sockets"}, // for options of sockets, in place of deprecated calls of package syscall
 	"golang.org/x/text":                           {"internal/ops/setting"},
 	"golang.org/x/term":                           {"cmd/troupe"},
+	"github.com/dustin/go-humanize":               {"internal/ops/setting", "persistence/cassandra"},
 	"golang.org/x/tools":                          {"cmd/troupe"},                           // troupe vet; no library imports it
 	"golang.org/x/mod":                            {"cmd/troupe", "internal/tools/release"}, // x/tools requires it anyway
 	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
