@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 // Timing of probes. A member that has replicated no chunks may run no receptionist, and then nobody
@@ -24,7 +25,7 @@ const (
 // receptionist.
 type probe struct {
 	lacksReceptionist bool
-	backoff           time.Duration
+	retries           int
 }
 
 type (
@@ -86,8 +87,8 @@ func (r *replicator) sendProbe(ctx *actor.Context, uid uint64) {
 
 func (r *replicator) probeLater(ctx *actor.Context, uid uint64) {
 	p := r.probes[uid]
-	p.backoff = min(max(2*p.backoff, minProbeBackoff), maxProbeBackoff)
-	ctx.After(p.backoff, probeDue{uid})
+	ctx.After(doubling.Pause(minProbeBackoff, maxProbeBackoff, p.retries), probeDue{uid})
+	p.retries++
 }
 
 func (r *replicator) probed(ctx *actor.Context, m probeResult) {

@@ -3,6 +3,8 @@ package persistencetest
 import (
 	"testing"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 const (
@@ -32,12 +34,12 @@ func receive[T any](c <-chan T, limit time.Duration) (value T, ok bool) {
 // begins after visibleWithin has passed, so a store isn't blamed for one slow call.
 func retry(attempt func() bool) bool {
 	deadline := time.Now().Add(visibleWithin)
-	for pause := time.Millisecond; ; pause = min(2*pause, retryPauseMax) {
+	for failures := 0; ; failures++ {
 		last := time.Now().After(deadline)
 		if done := attempt(); done || last {
 			return done
 		}
-		time.Sleep(pause)
+		time.Sleep(doubling.Pause(time.Millisecond, retryPauseMax, failures))
 	}
 }
 

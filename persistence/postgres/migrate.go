@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
@@ -290,7 +291,8 @@ func (m migrator) attempt(ctx context.Context, conn *pgx.Conn, wait time.Duratio
 // retry calls attempt with growing waits for locks, until it isn't blocked or the deadline of ctx is
 // near. what names the operation in errors.
 func (m migrator) retry(ctx context.Context, what string, attempt func(wait time.Duration) error) error {
-	for wait := minLockWait; ; wait = min(2*wait, maxLockWait) {
+	for failures := 0; ; failures++ {
+		wait := actor.Backoff{Min: minLockWait, Max: maxLockWait}.Delay(failures, nil)
 		err := attempt(wait)
 		switch c := code(err); {
 		case err == nil:

@@ -3,6 +3,7 @@ package replicated
 import (
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/doubling"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/persistence"
@@ -134,7 +136,7 @@ func (s *sweeper) mayWork() bool { return !s.sys.Stopping() && s.reachable() }
 // is due too, so that a wrong clock can't block its queue.
 func isDue(e persistence.Event, now time.Time) bool {
 	r, _ := decodeRecord(e.Payload)
-	return now.Sub(e.Time).Abs() >= min(firstDelay<<min(r.failures, 8), maxDelay)
+	return now.Sub(e.Time).Abs() >= doubling.Pause(firstDelay, maxDelay, int(min(r.failures, math.MaxInt32)))
 }
 
 // sweepPage asks the entities of the oldest due records for their confirmations, moves those that

@@ -3,6 +3,8 @@ package core
 import (
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 // A worker that fails at every message is always idle, so it would receive most messages, and get each
@@ -34,7 +36,7 @@ func (p *Producer[P]) beginProbation(s *stream[P]) {
 	if isDue && slices.ContainsFunc(p.flows[0].streams, survives) {
 		p.lastProbation = p.fruitless
 		s.state = onProbation
-		delay := min(probationMin<<min(p.fruitlessRun-probationAfter, 16), probationMax)
+		delay := doubling.Pause(probationMin, probationMax, p.fruitlessRun-probationAfter)
 		p.out.Probations = append(p.out.Probations, Probation[P]{s.peer, delay})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 // With work pulling, a message at which consumers stop repeatedly is postponed. The delay doubles
@@ -51,7 +53,7 @@ func (r *retries) retryDelay(stops int) time.Duration {
 	if r.hurried {
 		limit = hurriedDelayMax
 	}
-	return min(delayMin<<min(stops-2, 16), limit)
+	return doubling.Pause(delayMin, limit, stops-2)
 }
 
 // Ended handles the stop of the consumer peer, and requeues its unconfirmed messages for other

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/actor"
 )
 
 // Node is one process of the cluster.
@@ -130,9 +132,8 @@ func (l *Launcher) Run(ctx context.Context) error {
 // supervise runs node n, whose index in Config.Nodes is i, and restarts it after it crashes or is
 // downed.
 func (l *Launcher) supervise(i int, n Node) {
-	pause := cmp.Or(l.config.RestartMin, time.Second)
-	most := cmp.Or(l.config.RestartMax, 10*time.Second)
-	for {
+	backoff := actor.Backoff{Min: cmp.Or(l.config.RestartMin, time.Second), Max: cmp.Or(l.config.RestartMax, 10*time.Second)}
+	for restarts := 0; ; restarts++ {
 		p := l.start(i, n)
 		if p == nil {
 			return
@@ -160,9 +161,10 @@ func (l *Launcher) supervise(i int, n Node) {
 			l.fatal <- fmt.Errorf("%s could not run: %s", n.Name, p.out.lastLine())
 			return
 		}
-		if time.Since(p.started) > most {
-			pause = cmp.Or(l.config.RestartMin, time.Second)
+		if time.Since(p.started) > backoff.Max {
+			restarts = 0
 		}
+		pause := backoff.Delay(restarts, nil)
 		switch p.code {
 		case ExitLeft:
 			l.say("%s has left the cluster; it restarts in %v", n.Name, pause)
@@ -176,7 +178,6 @@ func (l *Launcher) supervise(i int, n Node) {
 		case <-l.leaving.Done():
 			return
 		}
-		pause = min(2*pause, most)
 	}
 }
 

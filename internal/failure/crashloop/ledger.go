@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 const (
@@ -19,8 +20,8 @@ const (
 	alertFor = time.Minute
 	// maxCrashes is how many crashes a node remembers: enough to tell one crash from a series.
 	maxCrashes = 2
-	// maxDoublings limits the delay to 16 times the first one, so that a fix takes effect soon.
-	maxDoublings = 4
+	// maxGrowth limits the delay to this multiple of the first one, so that a fix takes effect soon.
+	maxGrowth = 16
 	// maxShortened is how many of an item's delays are shortened to fit its deadline. Shortening all
 	// of them would let a harmful item crash hosts ever faster as its deadline approaches.
 	maxShortened = 2
@@ -200,7 +201,7 @@ func (l *ledger) strike(now time.Time, attempt change) change {
 // delay returns how long to delay an item of source that is blamed for strikes crashes. The delay
 // doubles with each crash.
 func (l *ledger) delay(source string, strikes int) time.Duration {
-	return withJitter(l.firstDelay<<min(max(strikes-1, 0), maxDoublings), source, strikes)
+	return withJitter(doubling.Pause(l.firstDelay, maxGrowth*l.firstDelay, strikes-1), source, strikes)
 }
 
 // withJitter adds up to 50 % to the delay d, so that items which were blamed together are retried at

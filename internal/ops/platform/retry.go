@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/doubling"
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
@@ -113,7 +114,7 @@ func timeLeft(ctx context.Context) time.Duration {
 func retry(ctx context.Context, attempt func() error) error {
 	end := time.Now().Add(timeLeft(ctx))
 	var previous error
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
+	for failures := 0; ; failures++ {
 		err := attempt()
 		switch {
 		case err != nil && ctx.Err() != nil && previous != nil:
@@ -121,6 +122,7 @@ func retry(ctx context.Context, attempt func() error) error {
 		case ctx.Err() != nil || !errors.Is(err, errTemporary):
 			return err
 		}
+		backoff := doubling.Pause(minBackoff, maxBackoff, failures)
 		wait := RetryAfter(err) + backoff/2 + rand.N(backoff/2)
 		if wait+minAttempt > time.Until(end) {
 			return err

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"net"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 const (
@@ -30,7 +32,7 @@ var ErrBroken = errors.New("the listener has kept failing for " + brokenAfter.St
 // The errors of a broken listener match [ErrBroken], and the caller decides whether to go on.
 func Accept(ctx context.Context, l net.Listener) iter.Seq2[net.Conn, error] {
 	return func(yield func(net.Conn, error) bool) {
-		backoff, worked := retryMin, time.Now()
+		failures, worked := 0, time.Now()
 		for ctx.Err() == nil {
 			began := time.Now()
 			conn, err := l.Accept()
@@ -40,9 +42,10 @@ func Accept(ctx context.Context, l net.Listener) iter.Seq2[net.Conn, error] {
 			pause := retryMin
 			switch now := time.Now(); {
 			case err == nil || now.Sub(began) > failsAtOnce:
-				backoff, worked = retryMin, now
+				failures, worked = 0, now
 			case isTemporary(err):
-				pause, backoff, worked = backoff, min(2*backoff, retryMax), now
+				pause, worked = doubling.Pause(retryMin, retryMax, failures), now
+				failures++
 			case now.Sub(worked) >= brokenAfter:
 				pause, err = retryMax, fmt.Errorf("%w: %w", ErrBroken, err)
 			default:

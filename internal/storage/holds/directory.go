@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/base/doubling"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/persistence"
@@ -163,7 +164,7 @@ func (d *Directory) recordSoon() {
 
 // record stores the published holds, and retries until that has succeeded or the system stops.
 func (d *Directory) record() {
-	pause := 100 * time.Millisecond
+	failures := 0
 	for own := d.takeUnrecorded(); len(own) > 0 && !d.sys.Stopping(); own = d.takeUnrecorded() {
 		err := d.recordAll(own)
 		if err == nil {
@@ -171,8 +172,9 @@ func (d *Directory) record() {
 		}
 		// The store's health reports an outage.
 		d.sys.Log().Debug().Err(err).Msg("the holds of this node's projections aren't recorded yet")
+		pause := doubling.Pause(100*time.Millisecond, maxRetryPause, failures)
 		_ = await.Sleep(d.life, d.sys, pause) // the loop's condition checks for the stop
-		pause = min(2*pause, maxRetryPause)
+		failures++
 		d.recordSoon()
 	}
 }

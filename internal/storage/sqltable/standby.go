@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/doubling"
 )
 
 // These statements verify that a commit has reached the synchronous standbys. If the wait for a
@@ -90,7 +92,7 @@ func awaitStandbys(ctx context.Context, conn *sql.Conn, serverID string) error {
 	ctx, cancel := context.WithTimeout(ctx, maxStandbyWait)
 	defer cancel()
 	var lsn string
-	for pause := time.Millisecond; ; pause = min(2*pause, maxStandbyPoll) {
+	for polls := 0; ; polls++ {
 		var answering string
 		var needed, hidden, confirmed int
 		err := conn.QueryRowContext(ctx, standbysSQL, lsn).Scan(&lsn, &answering, &needed, &hidden, &confirmed)
@@ -111,7 +113,7 @@ func awaitStandbys(ctx context.Context, conn *sql.Conn, serverID string) error {
 			return sameServer(ctx, conn, serverID)
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(doubling.Pause(time.Millisecond, maxStandbyPoll, polls)):
 		case <-ctx.Done():
 			return unconfirmed(ctx.Err())
 		}

@@ -6,7 +6,7 @@ func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
-		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/ending",
+		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/doubling", "internal/base/ending",
 		"internal/base/recycle", "internal/base/secret", "internal/clustered/ended", "internal/clustered/owner",
 		"internal/clustered/phi", "internal/clustered/roster", "internal/durablemessages", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",

@@ -237,6 +237,7 @@ var foreign = map[string][]string{
 	"golang.org/x/text":                           {"internal/ops/setting"},
 	"golang.org/x/term":                           {"cmd/troupe"},
 	"github.com/dustin/go-humanize":               {"internal/ops/setting", "persistence/cassandra"},
+	"github.com/cenkalti/backoff/v7":              {"internal/base/doubling"},
 	"golang.org/x/tools":                          {"cmd/troupe"},                           // troupe vet; no library imports it
 	"golang.org/x/mod":                            {"cmd/troupe", "internal/tools/release"}, // x/tools requires it anyway
 	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
