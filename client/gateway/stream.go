@@ -68,13 +68,20 @@ func (g *Gateway) routeToEndpoint(t core.Target) route {
 	g.usesStreams()
 	at, _ := t.Location() // IsEndpoint has decoded it
 	if !g.hostsStreams(at.Addr) {
-		return route{send: func(envelope) error { return notSent{g.refusal(t)} }}
+		return route{destination: refusing{g.refusal(t)}}
 	}
 	pid := g.sys.RefOf(at)
 	r := routeTo(actor.Narrow[flow.Frame](pid))
 	r.actor = pid
 	return r
 }
+
+// refusing is the destination that refuses every message with err.
+type refusing struct{ err error }
+
+func (refusing) couldBlock(any, func(actor.PID) bool) bool { return false }
+
+func (d refusing) send(envelope) error { return notSent{d.err} }
 
 // shareWindow caps the flow-control window in f if f is a Credit frame, so that all streams of the
 // client together use at most half of Config.BufferMax. It returns other frames unchanged.
@@ -95,7 +102,7 @@ func (s *session) tellFrame(f core.Frame, to route, frame flow.Frame) {
 	if err != nil {
 		err = notSent{err}
 	} else {
-		err = to.pass(envelope{id: f.Target.ID, msg: s.shareWindow(frame), from: from})
+		err = to.pass(envelope{msg: s.shareWindow(frame), from: from})
 		if frame.Kind == flow.Closed {
 			from.Tell(closedByClient{to.actor})
 		}

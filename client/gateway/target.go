@@ -31,9 +31,11 @@ type Target struct {
 // route holds the operations that clients may perform on one target. The zero value permits
 // nothing.
 type route struct {
-	// send delivers a client's message to the target. It is nil if clients can't send to the
-	// target.
-	send func(m envelope) error
+	// destination receives the clients' messages. It is nil if clients can't send to the target.
+	destination
+	// entity returns the destination for an entity's id. It is set, instead of destination, if the
+	// target is an entity type.
+	entity func(id string) destination
 	// find returns the route to the actor at the given location, and reports whether this target
 	// grants access to that actor. It is nil for targets that can't be addressed by ref, such as
 	// topics.
@@ -50,20 +52,23 @@ type route struct {
 	helper actor.PID
 }
 
+// destination is the part of a route that delivers messages.
+type destination interface {
+	// send delivers a client's message.
+	send(m envelope) error
+	// couldBlock reports whether sending msg could block the calling goroutine, as a full mailbox
+	// may. It sends nothing. mayWait answers the same question for a single ref.
+	couldBlock(msg any, mayWait func(to actor.PID) bool) bool
+}
+
 // envelope is a decoded message from a client, together with its sender and delivery options.
 type envelope struct {
-	id      string // entity id, if the target is an entity type
 	msg     any
 	from    actor.PID
 	carried wire.Carried
 	// mayBlock is set if the session can hold the message and retry when the target applies
 	// backpressure; see backpressureError.
 	mayBlock bool
-	// mayWait is set if the connection's reading goroutine sends the message. It reports whether a
-	// receiver could block that goroutine. The route then returns errMayWait.
-	mayWait func(to actor.PID) bool
-	// dryRun makes the route only consult mayWait, and send nothing.
-	dryRun bool
 }
 
 // Parts implements forward.Message.
@@ -114,7 +119,7 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 	return Target{core.Target{Kind: core.Entity, Name: s.Name()}, func(sys *actor.System) (route, error) {
 		root := strings.TrimSuffix(s.Ref("any").Path(), "any") // path prefix of all refs to these entities
 		return route{
-			send: func(m envelope) error { return send(s.Ref(m.id), m) },
+			entity: func(id string) destination { return toRef[M]{s.Ref(id)} },
 			find: func(at actor.Location) (route, bool) {
 				if at.Addr != "" || !strings.HasPrefix(at.Path, root) {
 					return route{}, false
@@ -131,21 +136,14 @@ func Service[M any](key receptionist.ServiceKey[M]) Target {
 	return Target{core.Target{Kind: core.Service, Name: string(key)}, func(sys *actor.System) (route, error) {
 		p := newProviders[M](sys)
 		helper, err := sys.Internal().Spawn("", func() actor.Actor { return &listener[M]{key, p} })
-		return route{send: p.send, find: p.find, helper: helper}, err
+		return route{destination: p, find: p.find, helper: helper}, err
 	}}
 }
 
 // Publish lets clients publish to a topic.
 func Publish[M any](topic pubsub.Topic[M]) Target {
 	return Target{core.Target{Kind: core.Publication, Name: string(topic)}, func(sys *actor.System) (route, error) {
-		publish := func(m envelope) error {
-			msg, err := narrow[M](m.msg)
-			if err != nil {
-				return err
-			}
-			return topic.PublishContext(&handle.CarryingContext{Context: context.Background(), Carried: m.carried}, sys, msg)
-		}
-		return route{send: publish, silent: true}, nil
+		return route{destination: toTopic[M]{sys, topic}, silent: true}, nil
 	}}
 }
 
@@ -167,24 +165,43 @@ func subscriptionRoute(sys *actor.System, subscribe func(proxy actor.PID) error)
 	}}, err
 }
 
-func routeTo[M any](ref actor.Ref[M]) route {
-	return route{send: func(m envelope) error { return send(ref, m) }}
+// toTopic is the destination that publishes to a topic.
+type toTopic[M any] struct {
+	sys   *actor.System
+	topic pubsub.Topic[M]
 }
 
-func send[M any](to actor.Ref[M], m envelope) error {
+// couldBlock returns true, because a publication waits for any subscriber that is full.
+func (toTopic[M]) couldBlock(any, func(actor.PID) bool) bool { return true }
+
+func (d toTopic[M]) send(m envelope) error {
 	msg, err := narrow[M](m.msg)
 	if err != nil {
 		return err
 	}
-	switch {
-	case m.mayWait != nil && m.mayWait(to.PID()):
-		return errMayWait
-	case m.dryRun:
-		return nil
-	case !m.mayBlock:
-		return to.PID().TellFrom(m.carried.On(msg), m.from)
+	return d.topic.PublishContext(&handle.CarryingContext{Context: context.Background(), Carried: m.carried}, d.sys, msg)
+}
+
+func routeTo[M any](ref actor.Ref[M]) route { return route{destination: toRef[M]{ref}} }
+
+// toRef is the destination that sends to one ref. It is as small as a pointer, so storing it in a
+// route allocates nothing.
+type toRef[M any] struct{ ref actor.Ref[M] }
+
+func (d toRef[M]) couldBlock(msg any, mayWait func(actor.PID) bool) bool {
+	_, accepted := msg.(M) // send refuses other types at once
+	return accepted && mayWait(d.ref.PID())
+}
+
+func (d toRef[M]) send(m envelope) error {
+	msg, err := narrow[M](m.msg)
+	if err != nil {
+		return err
 	}
-	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
+	if !m.mayBlock {
+		return d.ref.PID().TellFrom(m.carried.On(msg), m.from)
+	}
+	retry, err := actor.TellOrRetry(d.ref.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
 		return backpressureError{retry}
 	}
@@ -227,17 +244,16 @@ func newProviders[M any](sys *actor.System) *providers[M] {
 	})}
 }
 
+// couldBlock considers only the next provider, because forward diverts a message only to providers
+// whose mailboxes have free capacity.
+func (p *providers[M]) couldBlock(msg any, mayWait func(actor.PID) bool) bool {
+	_, accepted := msg.(M) // send refuses other types at once
+	return accepted && mayWait(p.next())
+}
+
 func (p *providers[M]) send(m envelope) error {
 	if _, err := narrow[M](m.msg); err != nil {
 		return err
-	}
-	// Only the next provider matters, because forward diverts a message only to providers whose
-	// mailboxes have free capacity.
-	switch {
-	case m.mayWait != nil && m.mayWait(p.next()):
-		return errMayWait
-	case m.dryRun:
-		return nil
 	}
 	retry, err := p.waiting.Send(m, m.mayBlock)
 	if retry != nil {
