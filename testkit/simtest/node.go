@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
@@ -156,7 +158,8 @@ func (n *Node) Logger() zerolog.Logger {
 func (n *Node) Slog() *slog.Logger { return logging.NewSlog(logging.ZerologSink{Log: n.Logger()}) }
 
 // Config returns the configuration of an actor system for the node's current process,
-// with the world's injected dependencies.
+// with the world's injected dependencies. Run a service on [Node.System] instead of a system of your
+// own, because only there does troupe.Node.ServeConns leave real sockets out of the simulation.
 func (n *Node) Config() actor.Config {
 	p := n.running()
 	log := n.Logger()
@@ -172,6 +175,10 @@ func (n *Node) System() *actor.System {
 	p := n.running()
 	if p.sys == nil {
 		sys, err := actor.NewSystem(systemName, n.Config())
+		if err == nil {
+			// A goroutine that accepts connections would run outside the simulator's control.
+			err = component.ExcludeListeners(sys, func(net.Listener) bool { return true })
+		}
 		if err != nil {
 			n.w.fail(fmt.Sprintf("system of node %s: %v", n.name, err))
 		}

@@ -105,10 +105,6 @@ func (p *process) Go(f func()) {
 
 func (p *process) Wait(g *actor.Latch) { p.w.wait(p, g) }
 
-// HasNoSockets tells troupe.Node.ServeConns not to accept connections, because the goroutine that
-// does so would run outside the simulator's control.
-func (*process) HasNoSockets() {}
-
 // clock is the actor.Clock of a process: the world's time, plus the skew of the node's wall
 // clock.
 type clock struct{ p *process }

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/ops/connserver"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -123,7 +123,7 @@ func (n *Node) start() {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := connserver.Exclude(sys, stopsVirtualTime); err != nil {
+	if err := component.ExcludeListeners(sys, stopsVirtualTime); err != nil {
 		t.Fatal(err)
 	}
 	node, err := troupe.Attach(cl, n.backend, s, n.setup)

@@ -14,6 +14,7 @@
 //   - [AnnounceTypes] tells remoting that the components have registered their message types.
 //   - [IsOutsideCluster] tells components that also work without a cluster whether the node is a
 //     member.
+//   - [ExcludeListeners] lets a test switch off the program's own sockets.
 package component
 
 // Design

@@ -28,7 +28,7 @@ func New(sys *actor.System, cfg Config) (*Server, error) {
 	cfg.Limit = limitOf(cfg.Limit, httpserver.ResourcesOf(sys.Memory().Limit()))
 	s := &Server{cfg: cfg, sys: sys, name: unusedName(sys, cfg.Listener.Addr())}
 	s.listening, s.stopListening = context.WithCancel(context.Background())
-	if isExcluded(sys, cfg.Listener) {
+	if component.IsExcludedListener(sys, cfg.Listener) {
 		s.close()
 		return s, nil
 	}
@@ -46,21 +46,6 @@ func Discard(sys *actor.System, l net.Listener) {
 	if l != nil && !isServed(sys, l) {
 		_ = l.Close()
 	}
-}
-
-// exclusion reports whether a listener must not be served.
-type exclusion func(net.Listener) bool
-
-// Exclude makes [New] close the listeners for which excludes returns true, instead of serving them.
-// Test kits call it before the setup function, for systems that can't wait for real sockets.
-func Exclude(sys *actor.System, excludes func(net.Listener) bool) error {
-	return component.Put(sys, "exclusion", exclusion(excludes))
-}
-
-// isExcluded reports whether sys runs in the simulator, or a test kit has excluded l.
-func isExcluded(sys *actor.System, l net.Listener) bool {
-	_, simulated := sys.Executor().(interface{ HasNoSockets() })
-	return simulated || slices.ContainsFunc(component.All[exclusion](sys), func(excludes exclusion) bool { return excludes(l) })
 }
 
 // All returns the servers of sys, sorted by name.
