@@ -40,7 +40,7 @@ func main() {
 func owner(functions []string) string {
 	for _, f := range functions {
 		switch {
-		case strings.HasPrefix(f, "main."):
+		case strings.HasPrefix(f, "main."), strings.HasPrefix(f, "github.com/troupe-go/troupe/examples/game/"):
 			return "game"
 		case strings.HasPrefix(f, "github.com/troupe-go/troupe"):
 			return "Troupe"

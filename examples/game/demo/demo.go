@@ -22,9 +22,6 @@ import (
 	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
-// launchedVariable is set in the environment of the nodes that the demo starts.
-const launchedVariable = "GAME_LAUNCHED"
-
 const welcome = `
 The game is running, with %d bots. To play, open another terminal:
 
@@ -100,7 +97,7 @@ func newDemo(host string, firstPort int) (*demo, error) {
 func runDemo() int {
 	host := flag.String("host", "127.0.0.1", "loopback `address` of all nodes")
 	port := flag.Int("port", 4000, "first of the 14 ports that the nodes use")
-	bots := flag.Int("bots", 12, "`number` of bots; to run a single node instead of this demo, see -roles world -help")
+	bots := flag.Int("bots", 12, "`number` of bots")
 	flag.Parse()
 	d, err := newDemo(*host, *port)
 	if err == nil {

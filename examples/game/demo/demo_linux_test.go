@@ -36,16 +36,29 @@ func TestTheDemoDoesWhatItAnnounces(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(2*time.Minute)))
-	c := client{conn, t, bufio.NewScanner(conn)}
-	require.Equal(t, help, c.next())
-	require.Equal(t, "welcome, ada", c.ask(demo.Line(`^  (join .*)`)))
-	require.Contains(t, c.ask(demo.Line(`^  (go .*)`)), "order 1 ")
-	for !strings.Contains(c.next(), "bot0") {
+	lines := bufio.NewScanner(conn)
+	next := func() string {
+		require.True(t, lines.Scan(), "the connection has ended")
+		return lines.Text()
+	}
+	ask := func(line string) string {
+		_, err := fmt.Fprintln(conn, line)
+		require.NoError(t, err)
+		for {
+			if answer := next(); !strings.HasPrefix(answer, "tick ") { // frames arrive between the answers
+				return answer
+			}
+		}
+	}
+	require.Contains(t, next(), "type join ROOM NAME")
+	require.Equal(t, "welcome, ada", ask(demo.Line(`^  (join .*)`)))
+	require.Contains(t, ask(demo.Line(`^  (go .*)`)), "order 1 ")
+	for !strings.Contains(next(), "bot0") {
 	}
 
 	require.NoError(t, syscall.Kill(world, syscall.SIGTERM))
 	demo.Line(`^world-1 +│ process`)
-	require.Contains(t, c.ask("go 1 1"), "order 2 ")
+	require.Contains(t, ask("go 1 1"), "order 2 ")
 	require.Equal(t, 0, demo.Stop(os.Interrupt))
 }
 

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"bufio"
@@ -19,6 +19,7 @@ const help = "type join ROOM NAME (up to 16 letters or digits each), then go X Y
 var joinLine, goLine = regexp.MustCompile(`^join (\w{1,16}) (\w{1,16})$`), regexp.MustCompile(`^go \d\d? \d\d?$`)
 
 type (
+	// SessionMessage is any message that a session accepts.
 	SessionMessage interface{ actor.Protocol[SessionMessage] }
 	// Frame describes a whole room, so a client may skip any frame.
 	Frame struct {

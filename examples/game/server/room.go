@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ const ticksPerSecond, playersMax = 20, 10
 var errRefused = errors.New("that room is full, or the name is taken there; choose another")
 
 type (
+	// RoomMessage is any message that a room accepts.
 	RoomMessage interface{ actor.Protocol[RoomMessage] }
 	// Join is safe to repeat. Its reply is the room's running instance, which can be watched,
 	// unlike the ref that addresses the room by its id.
@@ -26,6 +27,7 @@ type (
 		Session actor.Ref[SessionMessage]
 		Name    string
 	}
+	// Joined is the reply to Join.
 	Joined struct{ Instance actor.Ref[RoomMessage] }
 	// Walk gives a player a new destination. Its reply is a line for the player.
 	Walk struct {
@@ -34,6 +36,7 @@ type (
 		Session actor.Ref[SessionMessage]
 		To      Point
 	}
+	// Leave removes a player from the room.
 	Leave struct {
 		actor.MessageOf[RoomMessage]
 		Session actor.Ref[SessionMessage]
@@ -49,6 +52,7 @@ type Board struct {
 	Players     []*Player
 }
 
+// Player is the state of one player in a room.
 type Player struct {
 	Name          string
 	Session       actor.Ref[SessionMessage]
@@ -156,6 +160,7 @@ func (hunter) Receive(ctx *actor.Context, m Hunt) {
 	actor.Reply(ctx, m, m.Monster.toward(nearest))
 }
 
+// Point is a position in a room.
 type Point struct{ X, Y int }
 
 func (p Point) toward(to Point) Point {

@@ -1,7 +1,8 @@
-package main
+package server
 
 import (
 	"context"
+	"errors"
 	"net"
 	"time"
 
@@ -28,7 +29,11 @@ func startRooms(n *troupe.Node) *troupe.Entities[RoomMessage] {
 	}))
 }
 
-func setup(n *troupe.Node, playersAddr string) error {
+// Setup starts the game on the node n. A gateway accepts players on playersAddr.
+func Setup(n *troupe.Node, playersAddr string) error {
+	if !n.HasRole("gateway") && !n.HasRole("world") && !n.HasRole("compute") {
+		return errors.New("the node has no part in the game: pass -roles with gateway, world or compute, or run a whole cluster with go run ./examples/game/demo")
+	}
 	rooms := startRooms(n)
 	if !n.HasRole("gateway") {
 		return nil

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"bufio"
@@ -153,5 +153,12 @@ func TestAnEmptyRoomEnds(t *testing.T) {
 		bert := n.connect()
 		bert.ask("join lobby bert")
 		require.Contains(t, bert.ask("go 1 1"), "at tick 0:")
+	})
+}
+
+func TestANodeWithoutARoleIsRefused(t *testing.T) {
+	troupetest.Start(t, func(n *troupe.Node) error {
+		require.ErrorContains(t, Setup(n, "127.0.0.1:0"), "pass -roles")
+		return nil
 	})
 }
