@@ -448,20 +448,27 @@ type typedEcho struct{}
 
 func (typedEcho) Receive(ctx *actor.Context, m who) { actor.Reply(ctx, m, ctx.Name()) }
 
-// SmallestMailbox reads two fields of each routee without synchronization. The race detector fails
-// this test if those reads lose their go:norace directives.
+// SmallestMailbox reads two fields of each routee without synchronization, while the routee changes
+// them. Whatever it reads, each job must be handled exactly once. With -race, the test also fails if
+// those reads lose their go:norace directives.
 func TestSmallestMailboxMayInspectRouteesWhileTheyRun(t *testing.T) {
-	const jobs = 2000
-	done := make(chan struct{}, jobs)
-	worker := actor.Func(func(*actor.Context) { done <- struct{}{} })
-	pool := testkit.Must(Pool(testkit.New(t), "pool", 2, func() actor.Actor { return worker }, SmallestMailbox{}))
-	routees(t, pool) // until the routees have started, jobs would wait in the router instead
-	for range jobs {
-		pool.Tell("job")
-	}
-	for range jobs {
-		<-done
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const jobs = 2000
+		done := make(chan int, 2*jobs) // has spare capacity, so that a duplicate doesn't block a routee
+		worker := actor.Func(func(ctx *actor.Context) { done <- ctx.Message().(int) })
+		pool := testkit.Must(Pool(testkit.New(t), "pool", 2, func() actor.Actor { return worker }, SmallestMailbox{}))
+		routees(t, pool) // until the routees have started, jobs would wait in the router instead
+		for job := range jobs {
+			pool.Tell(job)
+		}
+		synctest.Wait()
+		require.Equal(t, jobs, len(done))
+		handled := map[int]bool{}
+		for range jobs {
+			handled[<-done] = true
+		}
+		require.Equal(t, jobs, len(handled), "a job was handled twice, and another was lost")
+	})
 }
 
 // SmallestMailbox skips routees that have failed and haven't restarted yet.
