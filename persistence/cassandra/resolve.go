@@ -7,9 +7,12 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// resolve determines whether the announced append that r describes was stored, and reads its events
-// into r. If the events are absent and weren't deleted, it blocks the append, so that it can't
-// succeed later.
+// resolve finds out whether one append has succeeded, and reads its events into r.
+//
+// A writer announces each append by storing a ticket before the events (see package tickets), so a
+// reader may find a ticket whose events are missing. They may have been deleted since, or the writer
+// may have crashed or be slow. Unless they were deleted, resolve makes sure that the append can't
+// succeed later, because readers that have moved past the ticket would never see its events.
 func (s *Store) resolve(ctx context.Context, r *tickets.Resolution) error {
 	return s.resolveRun(ctx, []*tickets.Resolution{r})
 }

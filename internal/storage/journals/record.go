@@ -9,9 +9,12 @@ import (
 )
 
 const (
-	// PositionsKey is the reserved key of the [Record] that holds an entity's positions in feeds and
-	// outboxes. If the record's Number isn't 0, it is the sequence number up to which an erasure is
-	// pending.
+	// PositionsKey is the reserved key of the [Record] that stores how far an entity has consumed each
+	// of its sources of messages: feeds, and the outboxes of other entities. The entity uses these
+	// positions to recognise a message that arrives a second time.
+	//
+	// The record's Number has a separate purpose. If it isn't 0, the entity has been asked to erase its
+	// events up to that sequence number, and the journal may not have deleted them yet.
 	PositionsKey = "\x00troupe.feed.positions"
 	// snapshotWithRecords is the stored name of a snapshot that contains records in addition to the
 	// state.

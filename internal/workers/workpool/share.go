@@ -105,14 +105,16 @@ func (s *share) take(job uint64, pools int) {
 	}
 }
 
-// minLead is how many more unconfirmed jobs than other pools a pool may have at the start of a
-// [burst]. A job is unconfirmed until a report accounts for it.
+// minLead is the result of [burst.lead] at the start of a burst.
 const minLead = 4
 
-// burst tracks a series of jobs sent to one pool without a gap longer than [Query.Horizon]. The
-// pool's reported capacity is estimated from earlier jobs, and doesn't predict how the new ones
-// will fare. The number of unconfirmed jobs by which the pool may lead other pools therefore starts
-// small and doubles with each report, like TCP's slow start.
+// burst tracks a series of jobs that the router sends to one pool of workers in quick succession. A
+// gap longer than [Query.Horizon] ends the series.
+//
+// A pool estimates its free capacity from the duration of earlier jobs. If the new jobs are much
+// slower, the estimate is too high, and that pool would queue jobs that other pools could start. So
+// the router at first lets a pool get only a few jobs ahead of the others, and allows more as the
+// pool's load reports catch up, like TCP's slow start. [burst.lead] computes the allowance.
 type burst struct {
 	// first is the number of jobs that were sent to the pool before the current series of closely
 	// spaced jobs began.
@@ -129,8 +131,10 @@ func (b *burst) add(now time.Time, jobs uint64, horizon time.Duration) {
 	b.lastAt = now
 }
 
-// lead returns how many more unconfirmed jobs this pool may have than any other pool. A job is
-// unconfirmed from when it is sent until a load report of the pool includes it. The result starts
-// at minLead, and grows by one for each confirmed job of the current burst. confirmed is the pool's
-// total of confirmed jobs, including those from before the burst.
+// lead returns how far this pool may get ahead of any other pool, counted in jobs that the router has
+// sent but that no load report includes yet. confirmed is the number of jobs that this pool's latest
+// report includes, also those from before the burst.
+//
+// The result is minLead plus the number of reported jobs that belong to the burst. For example, if
+// the burst began after 100 jobs and the report includes 106, the result is minLead+6.
 func (b *burst) lead(confirmed uint64) uint64 { return minLead + confirmed - min(b.first, confirmed) }

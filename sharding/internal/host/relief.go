@@ -36,8 +36,10 @@ const (
 	reliefChange = 1.0 / 64
 	// reliefSamples is how many entities are sampled to estimate which are the least recently used.
 	reliefSamples = 4096
-	// stopsPerStart is how many overdue stops each start of an entity performs, so that starts can't
-	// outrun a paced passivation.
+	// Idle entities are stopped in small batches in the background, so that the stops don't delay
+	// other work. If that falls behind its deadline, whoever starts an entity also does stopsPerStart
+	// units of the work, such as stopping one idle entity. With more than one stop for each start,
+	// the backlog shrinks however fast new entities arrive.
 	stopsPerStart = 2
 )
 
