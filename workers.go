@@ -109,6 +109,8 @@ type WorkersConfig struct {
 //     the stop began. If actor.Config.StopBudget or a deadline of Stop limits the stop, they have
 //     half of the shorter limit minus 10 s instead: 20 s for a limit of 60 s. Once no job is
 //     waiting, running jobs delay the stop by at most the phase's own timeout.
+//     That timeout also applies if jobs with a key keep a backlog from shrinking, and another node
+//     can take over their keys. The workers then have the unused time in the next step.
 //  3. In [actor.PhaseClusterExiting], the workers have a final 10 s. The jobs that remain after
 //     that become dead letters, and a log message points to StopBudget.
 //

@@ -50,6 +50,7 @@ func (c *cell) hasLentAsks() bool {
 // limitLentAsks is called when an entity or a singleton has stopped. If it was moved or evicted, the
 // asks that it still owes fail after one more ask timeout, instead of hanging until their deadlines.
 // They don't fail at once, because their Responders may have been passed to code that still runs.
+// If the actor has failed or has chosen to stop, its asks stay open until their deadlines.
 func (c *cell) limitLentAsks() {
 	owed := c.x.rare.owed
 	c.x.rare.owed = nil

@@ -25,6 +25,10 @@
 // two releases break messages or stored data. A [Permission] restricts which nodes may send a type.
 // [NewError] and [RegisterError] give errors names, so that errors.Is works on other nodes.
 //
+// Long lists and maps of structs need no special treatment. A list is faster than a map, whose keys
+// must be sorted. A list of structs is faster than a list of pointers, which needs an allocation for
+// each element.
+//
 // # Guarantees
 //
 //   - A type is encoded under its registered name, never under its Go name. Moving a type to

@@ -27,6 +27,8 @@ import (
 //     from the same point after the append, in the state in which it was decided.
 //
 // Either way the command awaits the append by itself, and so keeps its sender, trace and span.
+//
+// A next message that isn't a command, such as a signal, ends the gathering and stays in the mailbox.
 
 const (
 	// maxCommandsPerAppend limits Config.CommandsPerAppend.

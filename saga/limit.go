@@ -28,6 +28,9 @@ import (
 // the attempt. If the former host was only frozen, its call may still be open, and the service then
 // sees more calls than the limit allows. The same can happen if a move or a failed write interrupts
 // an attempt, and the step takes more than a second to return after its context is cancelled.
+//
+// The repeated attempt uses the same permit, which the saga also keeps during a crash-loop delay.
+// Under a limit with [LimitConfig].Starts, it asks for a new permit, ahead of its key's queue.
 type Limit permit.Limit
 
 // LimitConfig holds the bounds of a [Limit]. Set at least one of Total, PerKey and Starts. A change

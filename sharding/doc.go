@@ -24,6 +24,9 @@
 // sharding/remember builds such a store on any journal. [Sharding.VerifyRemembered] checks and
 // repairs a store that has lost data.
 //
+// If [Config].Shards or [Config].ShardOf has changed between two runs of the cluster, each remembered
+// entity starts only in its new shard.
+//
 // # Daemon processes
 //
 // [StartDaemon] keeps a number of workers running, spread over the nodes, with one instance of
@@ -119,6 +122,11 @@
 //   - With the default strategy, a rebalance moves at most a fortieth of the shards in its first
 //     batch, while moved entities are slow to recover, and while a host runs 100,000 or more
 //     entities of the type. No shard moves twice in one rebalance.
+//   - While moved entities are slow to recover, the next batch of a rebalance waits for up to 30 s.
+//     The default strategy moves shards whose entities have background work last, except on a host
+//     that runs over 100,000 entities of the type.
+//   - A leaving host hands off up to 16 shards at a time, or an eighth of its remaining shards if
+//     that is more.
 //   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
 //   - A host that has never been ready receives no shards if another host has been ready, unless
 //     its readiness checks inspect its shards.

@@ -33,6 +33,7 @@
 //     StableAfter. If links keep breaking and recovering for StableAfter plus UnstableFor, a
 //     majority that was connected throughout survives, and the other members are downed. Without
 //     such a majority, or under [LeaseMajority] or a custom strategy, all members are downed.
+//     Under [KeepOldest], that majority survives only if it includes the oldest member.
 //   - If the outcome is uncertain, because another side may have seen a member become Up or leave,
 //     a side downs more members rather than fewer, and all members if necessary.
 //   - No member is downed twice, and no Exiting member is downed.

@@ -18,6 +18,8 @@
 //     or processes stop. Each id's events are in sequence order. An append is ordered after every
 //     event that its store has written or read before. Otherwise, the order of different ids'
 //     events may differ from real time by the skew of the clocks.
+//   - If a process crashes or freezes, its unfinished appends delay readers for about five seconds.
+//     A projection with StartAtEnd that first starts in that time still receives the delayed events.
 //   - With a replication factor of three, every call works while any one server is down, frozen or
 //     cut off.
 //   - An append that is too large for the servers is refused before it is sent.

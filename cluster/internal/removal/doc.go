@@ -9,6 +9,9 @@
 // unless its link to the member broke earlier. That contact is ignored if the strategy would make
 // the downed members stop even together.
 //
+// That contact counts if an operator downs so many members that the strategy would have kept them,
+// because they may keep each other running. The wait then starts at the last heartbeat of any of them.
+//
 // # Guarantees
 //
 //   - A downed member with a broken link isn't removed until it has confirmed that it is stopping,

@@ -29,6 +29,7 @@
 // A round changes only the values that have metadata to prune, and keeps their sets short; see
 // prune_plan.go. A set is dropped from memory and deleted from the store when no value refers to
 // it; see stored_sets.go.
+// With the default PruneAfter, the deletion of an unused set takes up to half an hour.
 //
 // # Zones
 //

@@ -12,6 +12,7 @@
 //     Each later state has a higher sequence number.
 //   - The followers of one entity on a node share their reads, and the followers of one type share
 //     one search for changes. A slow follower never delays a read or another follower.
+//     Cancelling a follower doesn't abort a read that other followers still need.
 //   - A follower of states skips to the newest one, and receives it before it fails, unless its
 //     context has ended or the journal has lost a state that it has seen.
 //   - A follower of events yields each event once and in order, or fails. It never calls Evolve.
@@ -24,6 +25,9 @@
 // therefore carries the fingerprint of its last event. Before a cached state is reused, the
 // fingerprint is compared with the journal. If the event is missing or differs, the state is
 // rebuilt. If the event has been damaged, the state is kept, and a warning is logged once.
+//
+// For a projector, the comparison costs one query for each event-sourced entity in a batch. That query
+// reads up to 32 consecutive events of the entity.
 //
 // # Redaction
 //

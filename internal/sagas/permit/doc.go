@@ -34,6 +34,9 @@ package permit
 // command, serve, which a timer triggers. The same command therefore handles freed permits, the
 // passing of a period and changed rules, and one write covers many grants.
 //
+// A limit stores up to 256 requests and releases in one write, in the order of their arrival, so a
+// burst of one key delays the others only briefly.
+//
 // The rules are stored in an event, because the turns of the keys depend on them, and a recovery
 // must rebuild the same turns.
 //
