@@ -60,7 +60,7 @@ type DeadLetter struct {
 	To      string    `json:"to"`
 	From    string    `json:"from,omitempty"`
 	// ToDescription and FromDescription are the log's words for a ref that tells a reader nothing,
-	// such as "an ask that has ended". They are empty for other refs, and on nodes before 0.10.
+	// such as "an ask that has ended". They are empty for other refs.
 	ToDescription   string `json:"toDescription,omitempty"`
 	FromDescription string `json:"fromDescription,omitempty"`
 	// FailedNode is the member that failed at about that time, if a member's failure can cause the

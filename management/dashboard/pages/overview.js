@@ -41,11 +41,9 @@ export async function load({ signal, staying }) {
 }
 
 // separateBuiltIn splits each node's entities into the program's and those that Troupe runs for its
-// own purposes. Nodes of release 0.8 don't mark Troupe's types, so a mark from any node applies to all.
+// own purposes.
 function separateBuiltIn(nodes) {
-	const builtIn = new Set(nodes.flatMap((n) => n.types ?? []).filter((t) => t.builtIn).map((t) => t.type));
 	for (const n of nodes) {
-		for (const t of n.types ?? []) t.builtIn = builtIn.has(t.type);
 		n.builtInEntities = sum(n.types?.filter((t) => t.builtIn) ?? [], "entities");
 		n.programEntities = n.entities - n.builtInEntities;
 	}

@@ -20,15 +20,14 @@ func TestTroupesOwnEntitiesAreShownApart(t *testing.T) {
 	reminders, err := reminder.New(first.System(), reminder.Config[any]{Name: "cart", Store: &reminder.Memory{}})
 	require.NoError(t, err)
 	require.NoError(t, reminders.Start(first, func(string) actor.Ref[any] { return actor.Ref[any]{} }))
-	// These workers run on the second node, which doesn't mark them, like a node of release 0.8.
-	// Their name sorts before those of all other types.
+	// These workers run on the second node. Their name sorts before those of all other types.
 	for _, cl := range []*cluster.Cluster{first, second} {
 		_, err := sharding.StartDaemon(cl, sharding.DaemonConfig[add]{
 			Name: "alarms", Role: "workers", Count: 3, New: func(sharding.Worker) actor.Receiver[add] { return &cart{} },
 		})
 		require.NoError(t, err)
+		component.MarkBuiltInEntityType(cl.System(), "alarms")
 	}
-	component.MarkBuiltInEntityType(first.System(), "alarms")
 	column := func(table, index string) []string {
 		return result(b, chromedp.Evaluate[[]string](
 			`[...document.querySelectorAll('[aria-label="'+`+"`"+table+"`"+`+'"] tbody tr')].map((row) => row.cells[`+index+`].textContent)`))
