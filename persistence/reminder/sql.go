@@ -23,7 +23,7 @@ import (
 // Set Journal if you can. If neither Journal nor Schema is set, only a journal in the schema
 // "troupe" is found, and a [Service] refuses a database in which the user may write to several
 // journals. A Service also returns an error if its reminders belong to another journal, or are
-// split between the two tables; docs/operate/databases.md shows how to move them.
+// split between the two tables; docs/operate/stored-data.md shows how to move them.
 //
 // With SQLite, use the pool of sqlite.Driver.OpenRuntimeDB. If you open your own pool, use a
 // different file from the journal's, and make its connections wait for locks (the parameter
