@@ -406,8 +406,7 @@ cluster:
     # name is the name of the lease. Default: the name of the cluster and "-downing".
     name:
     # ttl sets the pace of the lease. Each member reads the lease ten times in a TTL, and the store
-    # has a sixth of it, at most 5 s, to answer. A lease that a node of release 0.6 holds expires
-    # one TTL after that node has died. Default 30 s.
+    # has a sixth of it, at most 5 s, to answer. Default 30 s.
     ttl:
   # proofOfDeath lets the cluster replace a member as soon as its process has exited, without
   # waiting for the failure detector, StableAfter and the removal margin. The proof is that the
@@ -568,7 +567,7 @@ cluster:
     # certificates. Every peer then has to authenticate again, as after Remote.RotateConnections. It
     # only applies if certificates or secrets are in use. Default 24 h; negative: only when keys
     # change. A shorter interval limits how long a leaked key can be used.
-    rotateEvery:
+    rotateEvery: 24h
     # access specifies which peers are members, clients or observers, and what each class may do on
     # this node. Default: every node that is accepted is a member.
     access:
@@ -679,7 +678,7 @@ cluster:
     # limit, so sending too fast loses nothing. After the timeout, Tell doesn't wait for that peer
     # again until the peer resumes reading. TryTell and Ask never wait. Default 500 ms; negative:
     # Tell doesn't wait either.
-    backpressureTimeout:
+    backpressureTimeout: 500ms
     # bufferMax is the size of the outbound buffer for ordinary messages to one node. When the
     # buffer is full, Tell waits (see backpressureTimeout) and TryTell returns
     # actor.ErrBackpressure. Asks and their answers may exceed the limit by a quarter. A larger
