@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// With the race detector, this test crashes the Go runtime unless the clock avoids time.AfterFunc
-// for calls that are already due.
+// The clock passes calls that are already due to time.AfterFunc. With the race detector, this test shows
+// that the Go runtime can run several of them at once in a synctest bubble.
 func TestManyGoroutinesCanScheduleDueCallsInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := testkit.New(t).Clock()
