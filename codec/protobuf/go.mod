@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270108115905-14485d875cb8
+	github.com/troupe-go/troupe v0.0.0-20270109152623-98ccbbbb3ffc
 	google.golang.org/protobuf v1.36.12
 )
 
