@@ -13,13 +13,13 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109113438-971d18eabb46
-	github.com/troupe-go/troupe/httpapi v0.0.0-20270108121429-67f95f1b95ea
-	github.com/troupe-go/troupe/kafka v0.0.0-20270108121429-67f95f1b95ea
-	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270108121429-67f95f1b95ea
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270108121429-67f95f1b95ea
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270108121429-67f95f1b95ea
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270108121429-67f95f1b95ea
+	github.com/troupe-go/troupe v0.0.0-20270109152623-98ccbbbb3ffc
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270109152624-25c29213d3f3
+	github.com/troupe-go/troupe/kafka v0.0.0-20270109152624-25c29213d3f3
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270109152624-25c29213d3f3
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270109152624-25c29213d3f3
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270109152624-25c29213d3f3
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270109152624-25c29213d3f3
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
@@ -41,7 +41,7 @@ require (
 	github.com/apparentlymart/go-textseg/v15 v15.0.0 // indirect
 	github.com/apparentlymart/go-textseg/v17 v17.0.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
-	github.com/cenkalti/backoff/v7 v7.0.3 // indirect
+	github.com/cenkalti/backoff/v7 v7.1.5 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/danielgtaylor/huma/v2 v2.42.0 // indirect
 	github.com/dustin/go-humanize v1.1.0 // indirect
