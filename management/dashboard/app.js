@@ -76,7 +76,7 @@ async function look() {
 	looking.abort();
 	looking = new AbortController();
 	[isLoading, isDue] = [true, false];
-	const { signal } = looking;
+	const { signal } = looking, { hash } = location;
 	const page = token.get() ? pages[pageName()] : signin;
 	const context = { query: route().query, signal, staying: staying.signal, visit, look, soon, signIn };
 	let again = page.every;
@@ -90,7 +90,7 @@ async function look() {
 		if (signal.aborted) return;
 		if (data.first) again = 1; // rates need two samples
 		draw(page, context, page.view(data, context));
-		[shown, trouble] = [{ hash: location.hash, at: Date.now() }, null];
+		[shown, trouble] = [{ hash, at: Date.now() }, null];
 	} catch (error) {
 		if (signal.aborted) return;
 		if (error.status === 401) return signOut("That isn't the token of this node.");
