@@ -55,7 +55,7 @@ var watched = map[string]string{
 // watchedInDrills has the other pages. Each needs a window, which is too slow for every run.
 var watchedInDrills = map[string]string{
 	"busiest": "Slow turns", "shards": "Hosts", "actors": "Waiting", "network": "Messages a second", "letters": "Node", "services": "Topics",
-	"data": "This node has no", "journal": "stored events", "projections": "No node runs", "outboxes": "No node has", "sagas": "No node runs", "runtime": "GOMAXPROCS",
+	"data": "Keys of", "journal": "stored events", "projections": "No node runs", "outboxes": "No node has", "sagas": "No node runs", "runtime": "GOMAXPROCS",
 }
 
 // watch opens a window for each watched page.
