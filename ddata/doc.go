@@ -78,6 +78,27 @@
 //     the system's registry.
 //   - Functions passed to [Key.Update] must be pure, because they may run more than once. They
 //     should derive their result from their argument.
+//
+// # Changes that no majority has acknowledged
+//
+// A majority read can miss a change that no majority has acknowledged. For example, one node
+// changes a map entry from A to B, and that change hasn't reached a majority when the entry is
+// removed. The removal cancels only B. Nodes that missed the change still have A, so a read may
+// return A until gossip has spread the change.
+//
+// # Values that fit into no message
+//
+// A message holds remote.Config.LargeMax less 64 KiB, or 192 KiB without large messages and with
+// the default FrameMax. Keep each value below that size. A larger one can arise if you have lowered
+// LargeMax, if it grew on a single node, or if the concurrent updates of several nodes add up. The
+// nodes that have it still receive its changes. But a node that joins, or has missed more changes
+// than fit into a message, logs an error, and its reads of that key fail with codec.ErrTooLarge.
+// Other keys still work. Remove elements on the node that the error names, and the reads work again
+// after some rounds of gossip.
+//
+// Shrink such a value before you replace the nodes that have it, because they can't hand it over,
+// and only log that. When the last of them has left, the value is lost unless it is durable. Reads
+// keep failing until you delete the key.
 package ddata
 
 // # Design

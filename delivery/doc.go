@@ -71,6 +71,14 @@
 // other consumers. A message for another node may have the codec.MaxSize of its type, which is 1 MiB
 // by default, and at most 1 KiB less than 64 MiB or remote.Config.LargeMax. A durable producer accepts
 // messages of up to 512 KiB.
+//
+// # Message numbers after a restore
+//
+// A durable producer numbers new messages upward from its start time (microseconds since 2000), or
+// from its last stored number if that is higher, so that they don't look like duplicates. After a
+// store is lost or restored, only the clock keeps the new numbers above the old ones. If the
+// previous producer started at time t and sent n messages, the new producer's clock must be past t
+// + n µs.
 package delivery
 
 // # Design
@@ -98,5 +106,8 @@ package delivery
 // Three parts serve a whole actor system: reporter.go sends the consumers' batched confirmations,
 // drain.go waits for the producers' messages during a stop, and shutdown.go has the other shutdown
 // tasks of producers.
+//
+// The package doesn't split large messages, because remoting already does. Its windows, consumers
+// and durable queues would otherwise all have to handle partial messages.
 //
 // Start reading with controller.go, then controller_actor.go and consumer.go.

@@ -13,6 +13,41 @@
 // node. The guide docs/guides/http-api.md has a complete program, and docs/reference/http-api.md
 // lists the options, the struct tags and the error responses. docs/guides/browsers.md covers CORS
 // and cookies.
+//
+// # Formats
+//
+// These formats of a string are checked, with the following known differences from JSON Schema:
+//
+//   - date, ipv4, json-pointer, relative-json-pointer and uuid have none.
+//   - date-time and time refuse leap seconds and a lower-case t or z, and accept 1:00:00,5+24:00. A
+//     time needs no offset.
+//   - email and idn-email refuse "a b"@c.d. Both accept non-ASCII addresses, and domains such as
+//     b=c.
+//   - hostname and idn-hostname refuse all non-ASCII names, and don't check Punycode.
+//   - ipv6 refuses ::ffff:192.168.0.1, and accepts a zone, as in fe80::1%eth0.
+//   - uri, iri, uri-reference and iri-reference accept spaces, < and non-ASCII characters.
+//   - uri-template refuses a variable in the host, and checks only that braces close and aren't
+//     empty.
+//   - regex has Go's syntax, without lookahead or backreferences.
+//   - ip and date-time-http aren't in the standard. They accept any IP address, and a time as in
+//     HTTP headers.
+//
+// OpenAPI's formats, such as password, byte and int64, only describe a value. The declaration fails
+// for any other format, including duration.
+//
+// # Spellings
+//
+//   - A time.Time may have a space instead of the T, and an offset such as +0100 or +01. Strings
+//     with a time format are strict, because your code parses them.
+//   - A string with format:"email" or "idn-email" is trimmed before its constraints are checked.
+//   - Times and addresses within the schema of a huma.SchemaProvider may need their standard
+//     spelling.
+//   - multipleOf is exact for integers. Otherwise it tolerates a float's rounding error, as in
+//     0.30000000000000004.
+//   - uniqueItems compares numbers, texts and times by their decoded values, so 1 equals 1.0, and
+//     an absent field equals its default. Map keys, bytes and types that decode themselves are
+//     compared by their JSON, so a UUID in capitals differs from the same one in lower case. An
+//     absent struct differs from {}.
 package httpapi
 
 // # Design

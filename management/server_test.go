@@ -226,11 +226,14 @@ func TestOtherSitesReadNothing(t *testing.T) {
 	})
 }
 
+// The manual leaves the routes under /api/v1 to openapi.yaml, which another test compares with the server.
 func TestEveryRouteIsDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/operate/management.md")
 	require.NoError(t, err)
 	for _, route := range management.Routes() {
-		require.Contains(t, string(page), "`"+route.Method+" "+route.Path)
+		if !strings.HasPrefix(route.Path, "/api/v1/") {
+			require.Contains(t, string(page), "`"+route.Method+" "+route.Path)
+		}
 	}
 }
 

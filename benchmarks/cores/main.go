@@ -1,5 +1,5 @@
 // Command cores measures how throughput grows with the number of cores, for asks of entities in
-// another process and for commands that store an event. docs/operate/sizing.md explains how to read
+// another process and for commands that store an event. benchmarks/README.md explains how to read
 // the results.
 package main
 

@@ -1,6 +1,6 @@
 package shop_test
 
-// The drill runs examples/shop on real processes under faults; docs/internals/drill.md has the method.
+// The drill runs examples/shop on real processes under faults; README.md has the method.
 // Read this file, then faults, servers, testdata/main.go, clients, checks and flaws.
 
 import (

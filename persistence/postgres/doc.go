@@ -46,6 +46,18 @@
 // PostgreSQL 13 or newer is required. The database user must be allowed to create a schema;
 // otherwise see [Config.ManualMigration]. Close the store after the actors that use it have
 // stopped. Connection poolers work in transaction mode, but not in statement mode.
+//
+// # Blocked connections
+//
+// PostgreSQL's timeout for idle transactions doesn't apply if a node goes silent halfway through
+// sending events to the server. In that case, another node terminates the silent node's database
+// session, to release its locks. This works only if both nodes connect as the same database user.
+// Behind a connection pooler, they also need the same application_name.
+//
+// If no connection becomes free for a lease operation within about half a second, it interrupts the
+// newest read, which the store then repeats. Writes are never interrupted. With only one connection
+// for reads, a read that takes more than about 1.5 s may therefore be interrupted until it times
+// out, and while commits wait for a standby, reads queue behind the update of a lease.
 package postgres
 
 // Design

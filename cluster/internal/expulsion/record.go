@@ -17,7 +17,8 @@ import (
 //
 // After the prefix come groups of entries, each with its age in whole seconds at the time of the
 // write. The record has ages rather than times, so that the nodes' clocks needn't agree. A node that
-// started only recently can still tell that an entry is old enough to be dropped.
+// started only recently can still tell that an entry is old enough to be dropped. The lease is
+// named <cluster>-downing. Any Owner without the prefix is the holder of a lock.
 const (
 	listPrefix = "expelled "
 	// ownerMax is the length of Owner that every lease store can hold. It fits about 40 entries.

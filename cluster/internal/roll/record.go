@@ -12,7 +12,22 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// The roll is a stored format, which docs/internals/roll.md specifies.
+// The protocol stores three lease.Record values in the journal's lease store, so it needs no
+// migration, and a backup may include or omit them. No node holds them as leases. Their names
+// consist of a prefix and the first 8 bytes of the SHA-256 of the store's owner, in hexadecimal.
+// Version counts the writes, and Owner holds up to 300 bytes of words that are separated by spaces:
+//
+//	troupe-roll-e6744e2735dcb34c     5zwv0k Ek3N8X ?
+//	troupe-members-e6744e2735dcb34c  10.0.0.3:2551#qglj! 10.0.0.1:2551#qglj
+//	troupe-callers-e6744e2735dcb34c  10.0.0.2:2551#qglj
+//
+// An entry on the roll is the first six characters of the SHA-256 of a member's advertised address,
+// in URL-safe Base64, and "?" marks a call. In the two lists, a node is its address, "#" and its
+// incarnation in base 36; "!" marks a member that isn't on the roll. Release 0.10 ignores the list
+// of members. An outdated list is harmless, because it names incarnations.
+//
+// Nothing stored is derived from the cluster's secret. Otherwise every backup and every read-only
+// user would have the rights of a member.
 const (
 	// maxEntries entries and the mark fit into the 300 bytes that every store allows for an owner.
 	maxEntries = 40
@@ -26,7 +41,7 @@ const maxListBytes = 300
 // Record identifies one of the protocol's three records in the database.
 type Record string
 
-// The records, which docs/internals/roll.md specifies.
+// The records of the protocol.
 const (
 	Roll          Record = "troupe-roll-"    // the hashed addresses of the members that use the database
 	ListOfMembers Record = "troupe-members-" // the addresses of some members, including those without a store

@@ -21,6 +21,14 @@
 //     answering delay the other receivers of their type once, by a second.
 //   - A courier keeps at most 16,384 messages or 32 MiB in memory, plus the result of one read and
 //     the batches of parked messages that are in flight.
+//
+// # Rejections for a removed entity type
+//
+// A rejection of messages whose receiving type no member runs is stored before it is carried out,
+// so the courier resumes it after a failure. If the type is deployed again before the rejection has
+// finished, the messages are still rejected. The rejection is blocked while a sender fails to
+// process its IfRefused command, or the receiver's history is damaged. Later messages for that
+// receiver then wait until the problem is fixed, even if its type is deployed again.
 package courier
 
 // Design

@@ -27,6 +27,24 @@
 // All items that were in progress at a crash are blamed, including harmless ones. They get different
 // delays, and a blamed batch is repeated in small parts, so the next crash narrows down the cause.
 // Nothing is stored: if all members stop, the delays are forgotten.
+//
+// # Where the protection is weaker
+//
+//   - A remembered entity can be blamed for a crash from its start until it is first idle, for at
+//     most 30 s. A timer may crash the host after the entity has been idle. If that timer fires
+//     within 5 s of the entity's start, the entity's restart is delayed from the third crash on. If
+//     it fires later, the restart isn't delayed.
+//   - After a single crash, a consumer of reliable delivery or a feed's decoder spends at most
+//     about 200 ms on announcing its work to other members, so that a normal recovery stays fast.
+//     On a slow network, a harmful message far back in a backlog can therefore crash a third host
+//     before it is delayed.
+//   - With a short Deadline, a harmful saga step can crash four hosts in quick succession.
+//   - A node announces at most 16,384 work items in progress to the other members at a time, and
+//     remembers at most 16,384 items that are blamed for crashes.
+//
+// A saga can still miss its Deadline because of a delay if its remaining steps need more than three
+// quarters of the time that is left. It can also miss it if a host crashes just while delivering
+// the saga's reminder, or a durable message to the saga, because those items get the normal delay.
 package crashloop
 
 // Components describe their work as an Item or a Batch, and ask the node's Guard before each

@@ -62,4 +62,8 @@ package loadshed
 // Node.mu guards the list of gates. The order is Node.mu, Gate.mu, stripe.mu. Tickets are reused
 // and leave their stripes, so a Slot must check its ticket again after it has acquired the lock.
 //
+// These asks still acquire Gate.mu: those that declare OpenMax, those from an overloaded mailbox,
+// and those of a class that is limited or has a standing queue. For one timeout after a slow ask,
+// so do asks that start an entity or aren't answered promptly.
+//
 // Start reading with shedder.go, then gate.go and limiter.go.

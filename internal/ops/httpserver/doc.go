@@ -17,6 +17,37 @@
 //   - Health probes are never refused, and an eighth of the connections is reserved for answering
 //     probes and refusing requests.
 //   - [LimitUnsent] affects only the request that calls it, even if others share its connection.
+//
+// # Thresholds for busy routes and receivers
+//
+// The port treats requests as belonging to the same route if they have the same method, first path
+// segment and number of segments, as GET /carts/1 and GET /carts/2 do.
+//
+// A request that has been open for a second, such as a long poll, stops counting towards the
+// default request limit. Such long-running requests still use connections and memory, so the port
+// refuses a route's new requests in two cases:
+//
+//   - The route has about seven long-running requests, or more, for each connection that is still
+//     free.
+//   - Less than a third of the memory is free, and the number of the route's long-running requests
+//     has reached half of the request limit.
+//
+// To keep one overloaded entity from blocking a whole route, the port counts how many of each
+// route's requests are waiting for each actor or entity. Once 32 requests wait for the same
+// receiver, a further ask to it fails immediately with actor.ErrOverloaded in these cases:
+//
+//   - Less than an eighth of the request limit, or a sixth of the connections, is free, and the
+//     receiver's requests already occupy more than remains free.
+//   - Half of the memory is in use, and the number of requests that wait for the receiver has
+//     reached the request limit.
+//   - Two thirds of the memory are in use, and the number of requests that wait for the receiver
+//     has reached a third of the request limit.
+//
+// Workers and the node's routers are exempt from this limit, because each of those represents a
+// whole service. The limit per entity doesn't protect a route from several overloaded entities at
+// once. Together, their waiting requests can reach the route's own limit, and the port then refuses
+// that route's requests even for healthy entities. This normally takes many overloaded entities,
+// but two are enough if memory is low.
 package httpserver
 
 // Design

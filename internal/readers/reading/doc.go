@@ -40,6 +40,27 @@
 // value through package inspection, or a method of [Redactor]. If Inspect exists but can't be
 // applied, these functions return an error instead of the value. Errors don't quote the program's
 // own errors or panic values, which may contain the hidden data.
+//
+// # Lost and damaged events
+//
+// Followers check for lost events whenever the entity changes, when another follower joins, and
+// about every 5 s. With more than 500 followed entities of a type, the interval is 10 ms per
+// entity. The check may have to read the whole state, so states above 16 KiB are included only in
+// every twelfth periodic check.
+//
+// A state projection stops at an event that it can't read or apply. Whether an operator has to skip
+// it once or again depends on the cause:
+//
+//   - If the event's type is unknown or Evolve panics, a new release may fix the cause. The skip is
+//     therefore remembered only in the memory of the running process, for up to 4,096 entities. If
+//     the projection moves or its node restarts before it reaches the entity's next snapshot, you
+//     must skip again.
+//   - If the event has a wrong checksum, one skip is enough. If it was damaged only after the
+//     projection had handled it, you needn't skip at all, as long as the entity's state stays in
+//     the projection's cache or a snapshot follows.
+//
+// If the last event that a reader has applied is damaged later, the reader keeps its state, and so
+// misses a loss of events that has happened before the damage. The node logs one warning.
 package reading
 
 // Design

@@ -5,7 +5,8 @@
 // # Guarantees
 //
 //   - A transfer counts as stalled no sooner than the failure detector would declare a node
-//     unreachable, unless the user has configured a shorter time.
+//     unreachable, unless the user has shortened the phase's timeout. The wait can then be as
+//     short as half of that timeout.
 //   - A transfer that makes progress may continue until the stop budget is exhausted. The error of
 //     [actor.System.Stop] then names the transfer.
 //   - A shutdown phase doesn't end before the tasks added with [AddStopTask] have returned, however

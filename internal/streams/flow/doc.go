@@ -27,4 +27,15 @@ package flow
 // number of batches sent. If the reply shows that the probe has arrived but an earlier batch
 // hasn't, the sender retransmits.
 //
+// A tick lasts a second. The sender probes at every tick while a batch is unconsumed. If the first
+// missing batch has 128 KiB or more, the intervals between its retransmissions double, and the
+// stream fails if 30 replies show the same batch as missing. An idle stream that can't become
+// dormant, such as one through a client's gateway, is probed every 5 s, and every second while
+// probes go unanswered. An unacknowledged Close is repeated at most five times.
+//
+// The reply to a request for a stream is the producer's ref. Whichever side has received the
+// other's ref sends the first frame. The other side then accepts frames only from that actor, and
+// answers any other sender with Close. An endpoint's path is /system/stream- followed by 32 random
+// hexadecimal digits.
+//
 // Start reading with frame.go, then session.go and sender.go.

@@ -21,7 +21,8 @@ const (
 // If stopping the entities is CPU-bound, small batches take little longer in total than large ones.
 // If the entities wait for their work, a store or the network, the waits of successive batches add
 // up. So evacuation keeps a schedule, and switches to the normal batch size when the hand-offs fall
-// behind it.
+// behind it. The schedule lasts at most twice HandOffTimeout. The normal size is also used if the stop
+// budget is too short for the schedule plus one HandOffTimeout.
 type evacuation struct {
 	reason   Reason
 	began    time.Time
