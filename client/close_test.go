@@ -98,43 +98,18 @@ func TestAGatewayThatStopsLosesNoToldMessage(t *testing.T) {
 	})
 }
 
-// gatewayWithoutAcks answers every ask, as gateways did before they knew core.Ack.
-type gatewayWithoutAcks struct{ conn *framing.Conn }
+// ignoreFrames is the handler of a connection whose frames don't matter.
+type ignoreFrames struct{}
 
-func (g *gatewayWithoutAcks) Closed(error) {}
-
-func (g *gatewayWithoutAcks) Frame(b []byte) error {
-	f, err := core.Decode(b)
-	switch f.Kind {
-	case core.Hello:
-		g.conn.Send(core.Frame{Kind: core.Welcome}.Append(nil))
-	case core.Ask:
-		g.conn.Send(core.Frame{Kind: core.Answer, Number: f.Number}.Append(nil))
-	}
-	return err
-}
-
-func TestGatewaysOfEarlierReleasesAcknowledge(t *testing.T) {
-	inBubble(t, func(t *testing.T, p pair) {
-		l, err := p.net.Node("gate:1").Listen("gate:1", func(stream transport.Conn) {
-			g := &gatewayWithoutAcks{}
-			g.conn = framing.New(core.FrameMax, g)
-			g.conn.Attach(stream)
-		})
-		require.NoError(t, err)
-		defer l.Close()
-		c := p.connect(t, client.Config{})
-		tell(t, c, "/user/api", 20)
-		require.NoError(t, c.Close(context.Background()))
-	})
-}
+func (ignoreFrames) Closed(error)       {}
+func (ignoreFrames) Frame([]byte) error { return nil }
 
 func TestAnAskNamesWhyThereIsNoConnection(t *testing.T) {
 	for want, listen := range map[string]func(t *testing.T, p pair){
 		"no connection; gate:1": func(*testing.T, pair) {},
 		"Listen port of a gateway": func(t *testing.T, p pair) {
 			_, err := p.net.Node("gate:1").Listen("gate:1", func(stream transport.Conn) {
-				conn := framing.New(core.FrameMax, &gatewayWithoutAcks{})
+				conn := framing.New(core.FrameMax, ignoreFrames{})
 				conn.Close(context.Canceled)
 				conn.Attach(stream)
 			})

@@ -66,10 +66,6 @@ func (i *inbox) undecodable(to actor.PID, cause error) {
 }
 
 func (i *inbox) answer(f core.Frame) {
-	if f.Number == 0 { // an older gateway's acknowledgement; see core.AckRequest
-		i.out.acknowledged(i.conn, 0, "")
-		return
-	}
 	if f.Number == core.BarrierNumber {
 		i.out.barrierAnswered(i.conn)
 		return

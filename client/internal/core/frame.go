@@ -90,10 +90,8 @@ const (
 	Failed
 )
 
-// AckRequest returns the frame that asks a gateway to acknowledge all preceding frames. For
-// compatibility, it is an Ask with number 0 and no target. An older gateway that doesn't support
-// Ack rejects it with an Answer numbered 0, which also shows that the preceding frames were
-// handled.
+// AckRequest returns the frame that asks a gateway to acknowledge all preceding frames. It is
+// an Ask with number 0 and no target, which is the form that gateways of release 0.10 expect.
 func AckRequest() Frame { return Frame{Kind: Ask} }
 
 // IsAckRequest reports whether f is an [AckRequest].
