@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/service"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 func Feed[M any](n *Node, name string, source feed.Source, to *Entities[M], decode func(r *feed.Record) (M, error), cfg ...feed.Config[M]) (*feed.Feed, error) {
 	c, err := componentConfig(n, cfg)
 	if err == nil {
-		err = checkName(name, c.Name)
+		err = service.CheckName(name, c.Name)
 	}
 	if err == nil && (c.Source != nil || c.Decode != nil) {
 		err = errors.New("the config has a Source or a Decode: leave both fields empty")

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/saga"
@@ -31,7 +30,7 @@ func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 	if name == "" || len(name) > nameMax {
 		return nil, fmt.Errorf("limit %.100q: want a name of 1 to %d letters, digits, - and _", name, nameMax)
 	}
-	if err := cmp.Or(n.checkComponentCall(1), cfg.Validate()); err != nil {
+	if err := cmp.Or(n.life.CheckCall(1), cfg.Validate()); err != nil {
 		return nil, fmt.Errorf("limit %s: %w", wire.Excerpt(name), err)
 	}
 	rules := permit.Rules{Total: cfg.Total, PerKey: cfg.PerKey, Starts: cfg.Starts}
@@ -53,8 +52,8 @@ func startLimitEntity(n *Node, l *permit.Limit, role string) (entity actor.Ref[p
 	var cfg EntityConfig[*permit.Queue, permit.Command]
 	cfg.Sharding.Role, cfg.Sharding.Shards = role, 1
 	// The entity has timers, so it must restart after a crash even if no message arrives.
-	if n.backend.Store != nil {
-		cfg.Sharding.Remember = remember.New(n.backend.Store)
+	if n.stores.Store() != nil {
+		cfg.Sharding.Remember = remember.New(n.stores.Store())
 	}
 	// The behaviour decides when to save a snapshot, but DeleteEvents requires an interval too.
 	cfg.Persistence.SnapshotEvery, cfg.Persistence.DeleteEvents = math.MaxInt32, true
@@ -65,26 +64,4 @@ func startLimitEntity(n *Node, l *permit.Limit, role string) (entity actor.Ref[p
 		return entity, err
 	}
 	return entities.Ref(permit.EntityID), nil
-}
-
-// outboxesOfLimits returns the outboxes between each saga type and each limit. Even a type whose steps
-// use no limit needs them, to return the permits that an earlier release has requested. They have no
-// LagMax, because a refused write would keep a saga from storing the result of its step.
-func (n *Node) outboxesOfLimits() (outboxes []declaredOutbox, err error) {
-	between := func(from, to string) declaredOutbox {
-		return declaredOutbox{from: from, to: to, lagMax: -1, busyMax: courier.BusyMaxDefault}
-	}
-	for _, l := range permit.All(n.System()) {
-		for _, t := range saga.Types(n.System()) {
-			limit, sagas := permit.TypeOf(l.Name()), sagaPrefix+t.Name()
-			_, journal := n.roleAndJournal(sagas)
-			switch _, _, err := n.journalOfSenders(journal); {
-			case err == nil:
-				outboxes = append(outboxes, between(sagas, limit), between(limit, sagas))
-			case n.sagasOf(sagas).UsesLimits:
-				return nil, between(sagas, limit).wrap(err)
-			}
-		}
-	}
-	return outboxes, nil
 }

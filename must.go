@@ -1,6 +1,6 @@
 package troupe
 
-import "fmt"
+import "github.com/troupe-go/troupe/internal/service"
 
 // Must returns value if err is nil. Otherwise it ends the setup function as if that function had
 // returned err: the start fails with the same error and exit code, and without a stack trace.
@@ -17,16 +17,6 @@ func Must[T any](value T, err error) T {
 // MustSucceed is like [Must], for a call that returns only an error, such as [Node.Register].
 func MustSucceed(err error) {
 	if err != nil {
-		panic(mustFailure{err})
+		panic(service.MustFailure{Cause: err})
 	}
 }
-
-// mustFailure is the panic value that carries an error from MustSucceed to callTask.
-type mustFailure struct{ cause error }
-
-// Error is displayed only if callTask doesn't recover the panic, so it explains that mistake.
-func (f mustFailure) Error() string {
-	return fmt.Sprintf("%v (troupe.Must works only in setup and in tasks of OnUp; elsewhere, check the error)", f.cause)
-}
-
-func (f mustFailure) Unwrap() error { return f.cause }

@@ -2,15 +2,13 @@ package troupe
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"reflect"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
-	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/internal/service"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -72,11 +70,8 @@ type readerHandle = reading.Handle
 // The reader calls InitialState and Evolve on this node. With [EventSourcedFunc], it calls the
 // factory for each entity that it reads, with a zero epoch.
 func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
-	t, err := findReadable(n, of, reflect.TypeFor[S](), reflect.TypeFor[E]())
-	if err != nil {
-		return Reader[S, E]{}, fmt.Errorf("reader: %w", err)
-	}
-	return Reader[S, E]{t.reading.Handle()}, nil
+	handle, err := service.NewReader(n.components, of, reflect.TypeFor[S](), reflect.TypeFor[E]())
+	return Reader[S, E]{handle}, err
 }
 
 // Get returns the current state of an entity, which contains every write that was acknowledged
@@ -152,65 +147,4 @@ func (r Reader[S, E]) Events(ctx context.Context, id string, after uint64) iter.
 	return func(yield func(Event[E], error) bool) {
 		reading.TypeOf(r.readerHandle).Events(ctx, id, after)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
 	}
-}
-
-// readableType gives readers and state projections access to a persistent entity type that has
-// started.
-type readableType struct {
-	stored  *storedType
-	reading *reading.Type
-}
-
-// findReadable looks up the persistent entity type behind the given region, and checks that its Go
-// types match state and event. If event is nil, the event type isn't checked.
-func findReadable(n *Node, of sharding.Region, state, event reflect.Type) (*readableType, error) {
-	if v := reflect.ValueOf(of); of == nil || v.Kind() == reflect.Pointer && v.IsNil() {
-		return nil, errors.New("the entities are nil: pass the result of EventSourced or DurableState")
-	}
-	var t *readableType
-	if started := n.types[of.Name()]; started != nil {
-		t, _ = started.readable.(*readableType)
-	}
-	switch {
-	case t == nil:
-		return nil, fmt.Errorf("the entities %q have no stored states: start them with EventSourced or DurableState", of.Name())
-	case t.stored.state != state:
-		return nil, fmt.Errorf("the state of the entities %q is a %v, not a %v: correct the type", of.Name(), t.stored.state, state)
-	case event != nil && !t.stored.event.AssignableTo(event):
-		return nil, fmt.Errorf("an event of the entities %q is a %v, not a %v: correct the type", of.Name(), t.stored.event, event)
-	}
-	return t, nil
-}
-
-// startReading makes the entity type available to readers, state projections and the management
-// API. Call it after the type's sharding has started.
-func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) error {
-	cfg := reading.Config{
-		Name: s.name, Life: n.life, ErrInvalidID: sharding.ErrInvalidID, Persistence: s.config, Durable: !s.eventSourced,
-		NewActor: func(entity any, c persistence.Config[any]) states.Persistent {
-			return newActor(entity.(*Entity), c).(states.Persistent)
-		},
-	}
-	if !n.hosts(role, proxyOnly) {
-		cfg.Hosts = func() []string { return n.reachablePeers(role) }
-	}
-	t, err := reading.Start(n.System(), cfg)
-	if err != nil {
-		return entitiesError(s.name, err)
-	}
-	n.entityType(s.name).readable = &readableType{s, t}
-	return nil
-}
-
-// reachablePeers returns the addresses of the other members that are up, are reachable and have the
-// given role. The role "" matches every member.
-func (n *Node) reachablePeers(role string) (addresses []string) {
-	view := n.cluster.State()
-	avoided := avoidedMembers(n.cluster, view)
-	for _, m := range view.Members() {
-		if m.Node != n.cluster.Self() && m.Status.IsUp() && !avoided.Has(m.Node) && (role == "" || m.HasRole(role)) {
-			addresses = append(addresses, m.Addr)
-		}
-	}
-	return addresses
 }

@@ -1,7 +1,6 @@
 package troupe
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -10,12 +9,11 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/service"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -95,25 +93,25 @@ func ExitCode(err error) int {
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return cluster.ExitLeft
-	case errors.Is(err, errUsage):
+	case errors.Is(err, service.ErrUsage):
 		return exitUsage
 	}
 	return cluster.ExitCode(err)
 }
 
 func run(ctx context.Context, name string, o Options, setup func(*Node) error, signals bool) error {
-	asked, err := load(name, o, config.Loader.Load)
+	s, from := o.sources(name)
+	asked, err := from.Load()
 	if err != nil {
 		return err
 	}
-	if asked.printsOpenAPI {
+	if asked.PrintsOpenAPI {
 		return printOpenAPI(o.OpenAPI)
 	}
-	s := asked.settings
-	if asked.backupDir != "" {
-		return backUp(ctx, name, asked, o.Drivers, signals)
+	if asked.BackupDir != "" {
+		return service.BackUp(ctx, name, s.sections(), asked, o.Drivers, signals)
 	}
-	p := &process{settings: s, warnings: asked.warnings, setup: setup}
+	p := &process{settings: s.clone(), asked: asked, setup: setup}
 	return p.run(ctx, name, o, signals)
 }
 
@@ -129,14 +127,12 @@ func printOpenAPI(describe func() ([]byte, error)) error {
 // servers, and joins the cluster.
 type process struct {
 	settings *Settings
-	warnings []string // warnings about the settings, kept until there is a logger
+	asked    service.Invocation // its warnings are kept until there is a logger
 	setup    func(*Node) error
-	storage  *storage
-	// tokenSource is the variable that supplies the management token, or "".
-	tokenSource string
+	storage  *service.Storage
 	// Wrapper that delays the search for the cluster until setup has succeeded; nil if
 	// Cluster.Bootstrap isn't set.
-	discovery *heldDiscovery
+	discovery *service.HeldDiscovery
 	node      *Node        // the running node; nil until its setup has succeeded and its ports are open
 	opened    chan<- *Node // passes the started node to Start; nil for Run and Main
 	openErr   error        // error from the setup function or from starting the node
@@ -145,26 +141,25 @@ type process struct {
 // run opens the storage, runs the node until it has stopped, and closes the storage. If signals is
 // set, an interrupt or SIGTERM stops the node.
 func (p *process) run(ctx context.Context, name string, o Options, signals bool) (err error) {
-	s := p.settings
-	p.tokenSource = s.tokenSource(o)
+	s := p.settings.sections()
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}
 	// Runs after the actors that use the store have stopped.
-	defer func() { err = errors.Join(err, p.storage.close()) }()
-	if err := p.storage.prepareDiscovery(ctx, s); err != nil {
+	defer func() { err = errors.Join(err, p.storage.Close()) }()
+	if err := p.storage.PrepareDiscovery(ctx, s); err != nil {
 		return err
 	}
-	p.storage.configure(s, cmp.Or(o.JournalKey, journalSetting))
-	p.warnings = append(p.warnings, s.reserveShutdown()...)
+	p.storage.Configure(s, o.JournalKey)
+	p.asked.Warnings = append(p.asked.Warnings, s.ReserveShutdown()...)
 
 	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.up}
-	runner.Prepare = p.storage.offerLeases
+	runner.Prepare = p.storage.OfferLeases
 	// Keep the runner from joining at once. p.start joins after the setup function has succeeded.
 	if s.Cluster.Bootstrap == nil {
 		runner.Cluster.JoinLater = true
 	} else {
-		p.discovery = &heldDiscovery{Bootstrapper: s.Cluster.Bootstrap}
+		p.discovery = &service.HeldDiscovery{Bootstrapper: s.Cluster.Bootstrap}
 		runner.Cluster.Bootstrap = p.discovery
 	}
 	err = runner.Run(ctx)
@@ -177,7 +172,7 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 		}
 		return err
 	}
-	p.node.closeHTTP()
+	p.node.web.Close()
 	if errors.Is(err, cluster.ErrSuperseded) && errors.Is(p.node.Err(), persistence.ErrFenced) {
 		return p.node.Err() // the underlying cause of ErrSuperseded
 	}
@@ -196,25 +191,25 @@ func (p *process) openStorage(ctx context.Context, name string, drivers []persis
 		defer release()
 		context.AfterFunc(ctx, release) // lets a second signal terminate the process
 	}
-	p.storage, err = openStorage(ctx, name, p.settings, drivers)
+	p.storage, err = service.OpenStorage(ctx, name, p.settings.sections(), p.asked, drivers)
 	switch {
 	case ctx.Err() == nil:
 		return false, err
 	case err != nil:
 		return true, nil
 	}
-	return true, p.storage.close()
+	return true, p.storage.Close()
 }
 
 func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
-	for _, warning := range p.warnings {
+	for _, warning := range p.asked.Warnings {
 		cl.System().Log().Warn().Msg(warning)
 	}
 	// The runner checks ctx only after setup has returned, but setup may be blocked until the
 	// node's context is cancelled. So begin the stop from here.
 	defer context.AfterFunc(ctx, func() { cl.System().BeginStop("it was asked to stop during setup") })()
-	n, err := Attach(cl, p.storage.backend(cl.System()), *p.settings, func(n *Node) error {
-		n.dialects = p.storage.dialects(n)
+	n, err := Attach(cl, Backend(p.storage.Backend(cl.System())), *p.settings, func(n *Node) error {
+		n.stores.CheckDialects(p.storage, n.life)
 		return p.setup(n)
 	})
 	if err == nil && ctx.Err() != nil {
@@ -222,7 +217,7 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 	}
 	if err == nil {
 		if err = p.start(n); err != nil {
-			n.closeHTTP()
+			n.web.Close()
 		}
 	}
 	p.openErr = err
@@ -240,53 +235,26 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 // cluster than the one that the node joined, because the journal would refuse the node's writes.
 func (p *process) up(context.Context, *cluster.Cluster) error {
 	if p.node != nil {
-		p.storage.checkStamp(p.node, p.storage.stamp)
+		p.storage.CheckStamp(p.node.cluster, p.node.life.Fail)
 	}
 	return nil
 }
 
 // start opens the ports and then joins, so that a node whose port is taken never becomes a member.
 func (p *process) start(n *Node) error {
-	if err := p.storage.watch(n); err != nil {
+	if err := p.storage.Watch(n.cluster, n.life.Fail); err != nil {
 		return err
 	}
-	certificate.WatchStore(n.System(), "the journal", n.backend.Store)
-	if err := n.listenHTTP(); err != nil {
+	certificate.WatchStore(n.System(), "the journal", n.stores.Store())
+	if err := n.web.Listen(); err != nil {
 		return err
 	}
-	// Must precede manage, which serves the discovery's route.
-	if err := p.discovery.release(n.cluster); err != nil {
+	// Must precede Manage, which serves the discovery's route.
+	if err := p.discovery.Release(n.cluster); err != nil {
 		return err
 	}
-	if err := manage(n, p.storage, p.tokenSource); err != nil {
+	if err := service.Manage(n.cluster, n.settings.sections(), n.web, p.storage, p.asked.TokenSource); err != nil {
 		return err
 	}
-	switch c := p.settings.Cluster; {
-	case c.JoinLater || c.Bootstrap != nil && !p.settings.discoversThroughDatabase():
-		return nil
-	case len(c.Seeds) > 0:
-		return n.cluster.JoinSeeds(c.Seeds...)
-	}
-	return n.cluster.JoinSeeds(n.cluster.Self().Addr)
-}
-
-// unbindMargin is the time allowed for closing the HTTP server, in addition to Drain and Grace.
-const unbindMargin = 2 * time.Second
-
-// reserveShutdown sets the timeout of the shutdown phase that stops the HTTP server, so that it
-// covers Drain and Grace. It keeps a timeout that the user has set, and returns a warning if that
-// timeout is too short.
-func (s *Settings) reserveShutdown() (warnings []string) {
-	if s.System.Shutdown == nil {
-		s.System.Shutdown = map[actor.Phase]actor.PhaseConfig{}
-	}
-	phase := s.System.Shutdown[actor.PhaseServiceUnbind]
-	needed := s.HTTP.drain(false) + s.HTTP.grace() + unbindMargin
-	phase.Timeout = cmp.Or(phase.Timeout, needed)
-	if phase.Timeout < needed {
-		warnings = append(warnings, fmt.Sprintf("system.shutdown.%s.timeout is %v, so a stop may cut requests off: "+
-			"raise it to %v, or lower http.drain and http.grace", actor.PhaseServiceUnbind, phase.Timeout, needed))
-	}
-	s.System.Shutdown[actor.PhaseServiceUnbind] = phase
-	return warnings
+	return service.Join(n.cluster, p.settings.sections())
 }

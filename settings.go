@@ -1,18 +1,14 @@
 package troupe
 
 import (
-	"cmp"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
-	"github.com/troupe-go/troupe/internal/ops/setting"
+	"github.com/troupe-go/troupe/internal/service"
 )
 
 // Settings configures a node. The zero value runs one node on loopback. The settings are read from
@@ -82,8 +78,6 @@ type StoreSettings struct {
 	// the driver's limits, which permit 21. With a lower value, more nodes can share one server,
 	// but each node runs fewer queries in parallel.
 	ConnectionsMax int
-
-	emptySchema string // the variable or the line of the file that has left Schema empty, if any
 }
 
 // HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the
@@ -122,58 +116,7 @@ type HTTPSettings struct {
 
 // Validate returns an error for the first field that is out of range.
 func (h HTTPSettings) Validate() error {
-	if listen := setting.Trim(h.Listen); listen != "" && listen != None {
-		if _, _, err := net.SplitHostPort(listen); err != nil {
-			return fmt.Errorf("Listen %q: want host:port, :port or %s", h.Listen, None)
-		}
-	}
-	switch {
-	case h.Grace < 0:
-		return fmt.Errorf("Grace %v: want a positive time, or 0 for the default", h.Grace)
-	case h.TLS != nil && len(h.TLS.Certificates) == 0 && h.TLS.GetCertificate == nil && h.TLS.GetConfigForClient == nil:
-		return errors.New("TLS has no certificate to serve with: set certificate and key")
-	}
-	return nil
-}
-
-const (
-	clusterListenDefault   = "127.0.0.1:2551"
-	discoveryListenDefault = ":2551" // with discovery through the database, this means all interfaces
-	httpListenDefault      = "127.0.0.1:8080"
-	drainDefault           = 5 * time.Second
-)
-
-func (h HTTPSettings) listen() string       { return cmp.Or(setting.Trim(h.Listen), httpListenDefault) }
-func (h HTTPSettings) grace() time.Duration { return cmp.Or(h.Grace, 10*time.Second) }
-
-func (h HTTPSettings) drain(loopback bool) time.Duration {
-	if h.Drain == 0 && !loopback {
-		return drainDefault
-	}
-	return max(h.Drain, 0)
-}
-
-// owner returns the effective value of Store.Owner for the named service, or "" if the ownership
-// check is turned off.
-func (s *Settings) owner(service string) string {
-	if owner := setting.Trim(s.Store.Owner); owner == None {
-		return ""
-	} else if owner != "" {
-		return owner
-	}
-	c := s.Cluster
-	origin := cmp.Or(c.Advertise, c.Remote.Advertise, c.Listen, c.Remote.Listen)
-	switch {
-	case len(c.Seeds) > 0 && !s.discoversThroughDatabase():
-		origin = c.Seeds[0]
-	case c.Bootstrap != nil || c.JoinLater || s.discoversThroughDatabase():
-		origin = "discovery"
-	}
-	return cmp.Or(c.Name, service) + "@" + origin
-}
-
-func (s *Settings) discoversThroughDatabase() bool {
-	return s.Cluster.Discovery == cluster.DiscoveryDatabase
+	return service.HTTPSettings(h).Validate()
 }
 
 // clone returns a copy that shares none of the maps and slices that this package changes.
@@ -182,4 +125,39 @@ func (s Settings) clone() *Settings {
 	s.EntityTypes = maps.Clone(s.EntityTypes)
 	s.Cluster.Membership.Settings = slices.Clone(s.Cluster.Membership.Settings)
 	return &s
+}
+
+// sections returns pointers to the sections of s, for package service, which can't name the types
+// of this package.
+func (s *Settings) sections() service.Settings {
+	return service.Settings{Config: &s.Config, Store: (*service.StoreSettings)(&s.Store), HTTP: (*service.HTTPSettings)(&s.HTTP)}
+}
+
+// Check reads the configuration file, the environment and the flags as [Run] does, and returns the
+// error with which a node would reject the settings; see [config.Check]. It also returns the
+// warnings that the node would log. Check opens no store and no port. It modifies Options.Settings,
+// so don't start a node with that value afterwards. Options.Loaded must be false.
+func Check(name string, o Options) (warnings []string, err error) {
+	if o.Loaded {
+		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
+	}
+	_, from := o.sources(name)
+	return from.Check()
+}
+
+// sources returns the settings that o points to, and the sources from which they are read.
+func (o Options) sources(name string) (*Settings, service.Sources) {
+	into := o.Settings
+	if into == nil {
+		into = new(Settings)
+	}
+	s := into.nodeSettings()
+	from := service.Sources{
+		Name: name, Into: into, Settings: s.sections(), Drivers: o.Drivers,
+		Flags: o.Flags, Forms: o.Forms, Args: o.Args, Loaded: o.Loaded, HasOpenAPI: o.OpenAPI != nil,
+	}
+	if o.Configure != nil {
+		from.Configure = func() error { return o.Configure(s) }
+	}
+	return s, from
 }

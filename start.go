@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/service"
 )
 
 // Start starts a node inside a program that has its own main function. It is like [Run], but runs
@@ -24,15 +24,16 @@ func Start(ctx context.Context, name string, o Options, setup func(n *Node) erro
 	if setup == nil {
 		return nil, errors.New("a node needs a setup function")
 	}
-	asked, err := load(name, o, config.Loader.Load)
+	s, from := o.sources(name)
+	asked, err := from.Load()
 	if err != nil {
 		return nil, err
 	}
-	if asked.backupDir != "" {
-		return nil, fmt.Errorf("-backup starts no node: pass these arguments to Run instead of Start; %w", errUsage)
+	if asked.BackupDir != "" {
+		return nil, fmt.Errorf("-backup starts no node: pass these arguments to Run instead of Start; %w", service.ErrUsage)
 	}
-	if asked.printsOpenAPI {
-		return nil, fmt.Errorf("-openapi starts no node: pass these arguments to Run instead of Start; %w", errUsage)
+	if asked.PrintsOpenAPI {
+		return nil, fmt.Errorf("-openapi starts no node: pass these arguments to Run instead of Start; %w", service.ErrUsage)
 	}
 	// ctx may abort the start, but must not stop a node that has started. Calling keep detaches the
 	// node from ctx, and returns false if it is too late for that.
@@ -40,7 +41,7 @@ func Start(ctx context.Context, name string, o Options, setup func(n *Node) erro
 	keep := context.AfterFunc(ctx, abort)
 	defer keep()
 	b, opened := &background{ended: make(chan struct{})}, make(chan *Node, 1)
-	p := &process{settings: asked.settings, warnings: asked.warnings, opened: opened, setup: func(n *Node) error {
+	p := &process{settings: s.clone(), asked: asked, opened: opened, setup: func(n *Node) error {
 		n.background = b
 		return setup(n)
 	}}

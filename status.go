@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net/http"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/ops/httpserver"
+	"github.com/troupe-go/troupe/internal/service"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
@@ -78,29 +77,14 @@ func (s Statuses) Explain(header http.Header, r *http.Request, err error) (statu
 	if status >= 500 && errors.Is(err, context.Canceled) && context.Cause(r.Context()) == context.Canceled {
 		status, text = statusClientClosedRequest, "the client has disconnected"
 	}
-	var port *httpserver.Port
-	log := slog.Default()
-	if api := apiOf(r); api != nil {
-		n := api.node
-		port, log = n.web.port, n.Log()
-		// Every stop interrupts the open streams, and refuseRequest logs errPortFull itself.
-		interrupted := n.life.Err() != nil && (errors.Is(err, actor.ErrStopped) || errors.Is(err, context.Canceled))
-		if status == http.StatusServiceUnavailable && !interrupted && !errors.Is(err, errPortFull) {
-			n.web.unavailable.add(r, err.Error())
-		}
-	}
-	level := slog.LevelDebug // a line for each request would flood the log during an outage
-	if status == http.StatusInternalServerError {
-		level = slog.LevelError
-	}
-	log.Log(r.Context(), level, "a request has failed", "route", r.Pattern, "status", status, "error", err)
+	service.LogFailure(r, status, err)
 	if status == http.StatusServiceUnavailable {
 		outcome := "unknown"
 		if NotDone(err) {
 			outcome = "not-done"
 		}
 		header.Set("Troupe-Outcome", outcome)
-		header.Set("Retry-After", port.RetryAfter())
+		header.Set("Retry-After", service.RetryAfter(r))
 	}
 	if text == textRepeated {
 		header.Set("Troupe-Outcome", "done")

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
+	"github.com/troupe-go/troupe/internal/service"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/router"
@@ -147,15 +148,15 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
 	nodes.Suspicion = suspicion.Of(n.System())
 	if n.HasRole(role) {
-		stop := &workersStop{cluster: n.cluster, sys: n.System(), name: name}
+		stop := service.NewWorkersStop(n.cluster, name)
 		pools.WasReady = owner.WasReady(n.cluster)
-		pools.Attach = func(p workpool.Pool) { stop.pool = p }
+		pools.Attach = stop.Attach
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
 			return none, err
 		}
-		if err := stop.addTasks(pool.PID()); err != nil {
+		if err := stop.AddTasks(pool.PID()); err != nil {
 			return none, err
 		}
 	}
@@ -163,7 +164,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	if role != "" {
 		c.Group.Roles = append([]string{role}, c.Group.Roles...)
 	}
-	return clusterrouter.GroupTyped[M](n.System(), routerName(name), c.Group, c.Logic, workersOption{router.Nested{}, nodes})
+	return clusterrouter.GroupTyped[M](n.System(), service.RouterName(name), c.Group, c.Logic, workersOption{router.Nested{}, nodes})
 }
 
 // workerDefaults returns the default spawn options of a worker: restarts with backoff, and load
@@ -179,5 +180,3 @@ type workersOption struct {
 	router.Option
 	workpool.Config
 }
-
-func routerName(workers string) string { return workers + "-router" }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -99,7 +100,7 @@ func (c Config) eventsMax() int              { return cmp.Or(c.EventsMax, 100) }
 // another.
 func (c Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.listen()); err != nil {
-		return fmt.Errorf("Listen: %w", err)
+		return fmt.Errorf("Listen: %w", httpserver.ListenError{Cause: err})
 	}
 	if c.Advertise != "" {
 		if err := membership.ValidAddr(c.Advertise); err != nil {

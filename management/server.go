@@ -50,7 +50,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	}
 	l, err := net.Listen("tcp", cfg.listen())
 	if err != nil {
-		return nil, fmt.Errorf("%w; choose another address with management.listen", err)
+		return nil, fmt.Errorf("%w; choose another address with management.listen", httpserver.ListenError{Cause: err})
 	}
 	port := newPort(cl.System(), cfg)
 	s := &Server{listener: l, advertised: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{

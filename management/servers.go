@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
@@ -68,7 +69,5 @@ func (a dashboardAddress) url(node string) (_ string, local bool) {
 	if a.encrypted {
 		u.Scheme = "https"
 	}
-	return u.String(), isLoopback(host) && !isLoopback(nodeHost)
+	return u.String(), ownaddr.IsLoopback(u.Host) && !ownaddr.IsLoopback(node)
 }
-
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }

@@ -56,7 +56,7 @@ var memberRules = []rule{
 		for _, m := range members {
 			hosts[hostOf(m.Addr)] = true
 		}
-		if len(members) < 3 || len(hosts) > 1 || hosts["localhost"] || isLoopback(members[0].Addr) {
+		if len(members) < 3 || len(hosts) > 1 || hosts["localhost"] || ownaddr.IsLoopback(members[0].Addr) {
 			return ""
 		}
 		return fmt.Sprintf("all %d members run on the machine %s: the cluster ends with it", len(members), hostOf(members[0].Addr))
@@ -129,5 +129,3 @@ func hostOf(addr string) string {
 	}
 	return host
 }
-
-func isLoopback(addr string) bool { return ownaddr.IsLoopback(addr) }

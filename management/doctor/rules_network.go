@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 )
 
 // networkRules check the configuration of the connections between nodes.
@@ -15,11 +16,11 @@ var networkRules = []rule{
 		return "traffic with other nodes that have chosen plaintext isn't encrypted"
 	}},
 	{"loopback", true, "set cluster.advertise to an address that the other machines reach", func(f *facts) string {
-		if !isLoopback(f.self.Addr) {
+		if !ownaddr.IsLoopback(f.self.Addr) {
 			return ""
 		}
 		for _, m := range f.members {
-			if !isLoopback(m.Addr) {
+			if !ownaddr.IsLoopback(m.Addr) {
 				return fmt.Sprintf("this node is known as %s, and %s is on another machine, which can't reach it there", f.self.Addr, m.Addr)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
@@ -59,7 +60,7 @@ var processRules = []rule{
 		return fmt.Sprintf("topics and services of this node, such as %.100q, don't reach other nodes", f.work.unreplicated)
 	}},
 	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or system.mailboxBytes", func(f *facts) string {
-		if !f.work.unbounded || isLoopback(f.self.Addr) {
+		if !f.work.unbounded || ownaddr.IsLoopback(f.self.Addr) {
 			return ""
 		}
 		return "other machines send to this node, and nothing limits what waits in its mailboxes: one slow actor can fill the memory"

@@ -181,3 +181,12 @@ func (s *Server) Close() {
 	s.connSource.close()
 	s.hijacked.close()
 }
+
+// ListenError marks an error that concerns the address of a server: the address is malformed, or
+// can't be bound. A caller that knows where the address came from can then name that source.
+type ListenError struct{ Cause error }
+
+func (e ListenError) Error() string { return e.Cause.Error() }
+
+// Unwrap returns the cause.
+func (e ListenError) Unwrap() error { return e.Cause }

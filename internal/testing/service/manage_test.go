@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -136,6 +137,21 @@ func TestErrorsNameTheTokensVariableOnlyIfItApplies(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnErrorAboutTheManagementAddressNamesItsFlag(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close()
+	_, err = startManaged(t, troupe.Settings{}, "-management="+taken.Addr().String())
+	require.ErrorContains(t, err, "management.listen (flag -management)")
+
+	// Settings that the program has loaded itself are first checked when the server starts.
+	var s troupe.Settings
+	s.System.Logger, s.Management.Listen = zerolog.Nop(), "no-port"
+	s.Cluster.Listen, s.Cluster.Remote.Transport = "a:2551", memnet.New().Node("a:2551")
+	_, err = troupe.Start(t.Context(), "bank", troupe.Options{Settings: &s, Loaded: true}, register)
+	require.ErrorContains(t, err, "missing port in address (flag -management)")
 }
 
 func TestTheSignInPageNamesTheSourceOfTheToken(t *testing.T) {

@@ -67,7 +67,8 @@ var layers = map[string]int{
 	"config":         9,
 	"telemetry/otel": 9,
 
-	".": 10, // the root package assembles all below it
+	"internal/service": 10,
+	".":                10, // the root package assembles all below it
 
 	"httpapi":                      11,
 	"kafka":                        11,
@@ -220,7 +221,7 @@ func checkPure(all []*source) []finding {
 var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":           {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":         {"codec"}, // msgpack needs it anyway
-	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/ops/logging", "internal/stopping/shutdown", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
+	"github.com/rs/zerolog":                       {"internal/service", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/ops/logging", "internal/stopping/shutdown", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
 	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/load/loadshed", "internal/ops/logging", "internal/readers/reading"},
 	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":                 {"testkit", "internal/testing/bookkeeping", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"errors"
@@ -15,42 +15,47 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
+// CheckStamp is called when the node is Up. It stops the node with fail if a newer cluster had
+// written to the journal when st was opened.
+func (st *Storage) CheckStamp(cl *cluster.Cluster, fail func(error)) {
+	st.checkStamp(cl, fail, st.stamp)
+}
+
 // checkStamp compares stamp, the formation time of the newest cluster that has written to the
-// journal, with that of n's cluster. If stamp is newer, the journal would refuse this cluster's
+// journal, with that of the cluster. If stamp is newer, the journal would refuse this cluster's
 // writes, so checkStamp stops the node. It also reports stamp to the membership protocol, which
 // then stops the other members, including those without a store. It does nothing if the journal
 // isn't exclusive to this cluster, or if the node hasn't joined yet. In a few cases, which
 // docs/concepts/split-brain.md lists, only this node stops.
-func (st *storage) checkStamp(n *Node, stamp uint64) {
-	cl := n.cluster
+func (st *Storage) checkStamp(cl *cluster.Cluster, fail func(error), stamp uint64) {
 	created := uint64(cl.State().Created)
 	if !st.exclusive || created == 0 {
 		return
 	}
 	cl.AdminRef(cl.Self().Addr).PID().Tell(membership.JournalRead{Stamp: int64(min(stamp, math.MaxInt64)), Setting: st.journalKey})
 	if stamp > created {
-		n.fail(fmt.Errorf("%w: the journal has seen a cluster that is %v newer than this one: restart the node; "+
+		fail(fmt.Errorf("%w: the journal has seen a cluster that is %v newer than this one: restart the node; "+
 			"if this error repeats, stop all nodes and start them again, with a first seed that has the store", persistence.ErrFenced, time.Duration(stamp-created)))
 	}
 }
 
-// watch makes the node's readiness depend on the health of the store. It also starts the
-// storeWatcher, which stops the node if another cluster takes the store over.
-func (st *storage) watch(n *Node) error {
+// Watch makes the node's readiness depend on the health of the store. It also starts the
+// storeWatcher, which stops the node with fail if another cluster takes the store over.
+func (st *Storage) Watch(cl *cluster.Cluster, fail func(error)) error {
 	if st.store == nil {
 		return nil
 	}
-	if err := st.separate.declare(n.cluster); err != nil {
+	if err := st.separate.declare(cl); err != nil {
 		return err
 	}
-	n.cluster.ReadyWhen("store", st.store.Err)
-	sys := n.System()
-	pid, err := sys.Internal().Spawn("store-watcher", func() actor.Actor { return &storeWatcher{storage: st, node: n} })
+	cl.ReadyWhen("store", st.store.Err)
+	sys := cl.System()
+	pid, err := sys.Internal().Spawn("store-watcher", func() actor.Actor { return &storeWatcher{Storage: st, cluster: cl, fail: fail} })
 	if err != nil {
 		return err
 	}
 	if st.exclusive {
-		n.cluster.Subscribe(pid)
+		cl.Subscribe(pid)
 	}
 	return errors.Join(actor.Subscribe[persistence.Failed](sys, pid), actor.Subscribe[component.Refusal](sys, pid),
 		actor.Subscribe[fencing.Refused](sys, pid))
@@ -75,8 +80,9 @@ const (
 // entity of this cluster can recover until the cluster restarts. The watcher also polls the stamp
 // while two clusters exist, because the stamp decides which of them has to stop.
 type storeWatcher struct {
-	*storage
-	node *Node
+	*Storage
+	cluster *cluster.Cluster
+	fail    func(error) // stops the node
 	// Set while the journal's stamp is being read, and during the pause before the next read is
 	// allowed.
 	pausing           bool
@@ -138,7 +144,7 @@ func (w *storeWatcher) read(ctx *actor.Context) {
 			w.pending = true
 			return
 		}
-		w.checkStamp(w.node, stamp)
+		w.checkStamp(w.cluster, w.fail, stamp)
 	})
 }
 
@@ -148,11 +154,11 @@ func (w *storeWatcher) read(ctx *actor.Context) {
 // is exclusive to this cluster.
 func (w *storeWatcher) refused(err error, newest actor.Epoch) {
 	if persistence.IsOwned(err) {
-		w.node.fail(explainOwner(err))
+		w.fail(explainOwner(err))
 		return
 	}
-	if newest.Cluster > uint64(w.node.cluster.State().Created) {
-		w.checkStamp(w.node, newest.Cluster)
+	if newest.Cluster > uint64(w.cluster.State().Created) {
+		w.checkStamp(w.cluster, w.fail, newest.Cluster)
 	}
 	w.pending = w.exclusive
 }

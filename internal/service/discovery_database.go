@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -16,21 +16,21 @@ import (
 var errDiscoveryWithoutStore = errors.New("-discovery database needs a store: set Options.Drivers and -data, or give this node -discovery none and -seeds")
 
 // checkDiscovery returns an error if the settings of the store rule out discovery through the database.
-func (s *Settings) checkDiscovery() error {
+func (s Settings) checkDiscovery() error {
 	switch {
 	case !s.discoversThroughDatabase():
-	case setting.Trim(s.Store.URL) == None:
+	case setting.Trim(s.Store.URL) == none:
 		return errDiscoveryWithoutStore
-	case setting.Trim(s.Store.Owner) == None:
+	case setting.Trim(s.Store.Owner) == none:
 		return errors.New("-discovery database finds the cluster that owns the store, but store.owner is none: " +
 			"leave store.owner out to join that cluster, or pass -discovery none to run beside it, as a report does")
 	}
 	return nil
 }
 
-// prepareDiscovery checks that the open store supports discovery through the database, and fills in
+// PrepareDiscovery checks that the open store supports discovery through the database, and fills in
 // the node's addresses in s. It does nothing if s doesn't ask for that discovery.
-func (st *storage) prepareDiscovery(ctx context.Context, s *Settings) (err error) {
+func (st *Storage) PrepareDiscovery(ctx context.Context, s Settings) (err error) {
 	if !s.discoversThroughDatabase() {
 		return nil
 	}
@@ -59,7 +59,7 @@ func (st *storage) prepareDiscovery(ctx context.Context, s *Settings) (err error
 }
 
 // ownAddress returns the IP address by which the other nodes can reach this one.
-func (st *storage) ownAddress(ctx context.Context) (_ netip.Addr, err error) {
+func (st *Storage) ownAddress(ctx context.Context) (_ netip.Addr, err error) {
 	var toDatabase net.Addr
 	if s, ok := st.store.(interface {
 		LocalAddr(context.Context) (net.Addr, error)

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -27,10 +27,10 @@ type hostedType struct {
 
 // journalID returns the unique id of the journal that t uses, or "" if that journal doesn't provide
 // an id.
-func (n *Node) journalID(t hostedType) string {
+func (cs *Components) journalID(t hostedType) string {
 	journal := journals.UnwrapBreakers(t.journal)
 	if journal == nil {
-		journal = n.backend.Store
+		journal = cs.store
 	}
 	if identified, ok := journal.(interface{ ID() string }); ok {
 		return identified.ID()
@@ -45,24 +45,24 @@ func (t hostedType) joinSetting(id string) membership.Setting {
 // reportJournal records t as hosted, and publishes the id of its journal, so that the cluster can
 // reject a node that uses a different journal for the same type. A journal without an id is never
 // rejected. Call reportJournal before the type's sharding starts.
-func (n *Node) reportJournal(t hostedType) error {
-	n.hosted = append(n.hosted, t)
-	id := n.journalID(t)
+func (cs *Components) reportJournal(t hostedType) error {
+	cs.hosted = append(cs.hosted, t)
+	id := cs.journalID(t)
 	if id == "" {
 		return nil
 	}
 	// The check at the join isn't enough: it compares the new node with a single member, which may
 	// not host the type. Give the id to sharding too, which compares all hosts.
-	if n.cluster.Config().Membership.Compatibility == membership.Enforce {
-		component.SetJournalID(n.System(), t.kind, id)
+	if cs.cluster.Config().Membership.Compatibility == membership.Enforce {
+		component.SetJournalID(cs.sys, t.kind, id)
 	}
 	if t.journal == nil {
 		return nil // reportMainJournal adds the join setting after setup
 	}
-	n.cluster.AddSetting(t.joinSetting(id))
+	cs.cluster.AddSetting(t.joinSetting(id))
 	// The declaration is compared with every member, and also if the cluster only warns.
 	declaration := cluster.Declaration{Kind: "entities", Name: t.kind}
-	return declareShared(n.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
+	return declareShared(cs.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
 }
 
 // declareShared declares s as a setting of the component d that has to be equal on all nodes. The
@@ -80,7 +80,7 @@ func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Sett
 // watchStores starts monitoring the node's store and the journals of its hosted types: they are
 // checked for dangerous database settings, and their statistics are added to the metrics. A store
 // that several types share is monitored only once.
-func (n *Node) watchStores() error {
+func (cs *Components) watchStores() error {
 	var watched []persistence.Journal
 	watch := func(name, kind string, journal persistence.Journal) (err error) {
 		journal = journals.UnwrapBreakers(journal)
@@ -89,15 +89,15 @@ func (n *Node) watchStores() error {
 		}
 		watched = append(watched, journal)
 		if store, ok := journal.(storekit.StatsProvider); ok {
-			err = storehealth.AddStats(n.System(), kind, store)
+			err = storehealth.AddStats(cs.sys, kind, store)
 		}
 		if store, ok := journal.(persistence.Diagnoser); ok {
-			err = errors.Join(err, storehealth.WatchSettings(n.life, n.System(), name, store, n.settings.Management.Accepted))
+			err = errors.Join(err, storehealth.WatchSettings(cs.life, cs.sys, name, store, cs.settings.Management.Accepted))
 		}
 		return err
 	}
-	err := watch("the node's store", "", n.backend.Store)
-	for _, t := range n.hosted {
+	err := watch("the node's store", "", cs.store)
+	for _, t := range cs.hosted {
 		err = errors.Join(err, watch(fmt.Sprintf("the journal of %q", t.kind), t.kind, t.journal))
 	}
 	return err
@@ -111,23 +111,23 @@ const maxJoinSettings = 112
 // reportMainJournal adds a setting with the journal's id to the join request for each hosted type
 // that uses the node's main store. It runs after the setup function, and omits the types that no
 // longer fit into the request.
-func (n *Node) reportMainJournal() {
-	cfg := n.cluster.Config()
-	inMain := slices.DeleteFunc(slices.Clone(n.hosted), func(t hostedType) bool { return t.journal != nil })
-	freeSlots := maxJoinSettings - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
+func (cs *Components) reportMainJournal() {
+	cfg := cs.cluster.Config()
+	inMain := slices.DeleteFunc(slices.Clone(cs.hosted), func(t hostedType) bool { return t.journal != nil })
+	freeSlots := maxJoinSettings - len(cfg.Membership.Settings) - (len(cs.hosted) - len(inMain))
 	bytesLeft := cmp.Or(cfg.Remote.FrameMax, math.MaxInt) / 4 // the join request must fit into one frame
 	for i, t := range inMain {
-		s := t.joinSetting(n.journalID(t))
+		s := t.joinSetting(cs.journalID(t))
 		bytesLeft -= len(s.Key) + len(s.Value)
 		if s.Value != "" && i < freeSlots && bytesLeft >= 0 {
-			n.cluster.AddSetting(s)
+			cs.cluster.AddSetting(s)
 		}
 	}
 }
 
 // journalToProject returns the journal that a projection should read. own is the journal in its
 // entities' config, if any. A nil result means that the projection reads the node's store.
-func (n *Node) journalToProject(own persistence.Journal) (persistence.ReadJournal, error) {
+func (cs *Components) journalToProject(own persistence.Journal) (persistence.ReadJournal, error) {
 	own = journals.UnwrapBreakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch {
@@ -136,10 +136,10 @@ func (n *Node) journalToProject(own persistence.Journal) (persistence.ReadJourna
 	case !ok: // if own isn't a wrapper of the node's store, reading that store would miss every event
 		return nil, fmt.Errorf("the journal of its entities, a %T, isn't a persistence.ReadJournal: set ProjectionConfig.Projection.Journal "+
 			"to the store that has their events, which is Node.Backend().Store if their journal wraps the node's store", own)
-	case n.backend.Store == nil:
+	case cs.store == nil:
 		return readable, nil
 	}
-	return entityJournal{readable, n.backend.Store}, nil
+	return entityJournal{readable, cs.store}, nil
 }
 
 // entityJournal pairs an entity type's own journal with the node's main store. A projection needs

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -29,8 +29,8 @@ import (
 // a different id can't join.
 const journalSetting = "troupe.journal"
 
-// storage holds the open databases of a node. Its field store is nil if the node has no store.
-type storage struct {
+// Storage holds the open databases of a node. Its field store is nil if the node has no store.
+type Storage struct {
 	store       persistence.DurableStore
 	pools       pools // SQL pools of the store's database, or of the -sql database
 	separate    separateSQL
@@ -50,14 +50,14 @@ type storage struct {
 
 // locateStore returns the driver and the location of a node's store. The driver is nil if the node
 // has no store.
-func locateStore(name string, s *Settings, drivers []persistence.Driver) (persistence.Driver, persistence.Location, error) {
+func locateStore(name string, s Settings, drivers []persistence.Driver) (persistence.Driver, persistence.Location, error) {
 	url := setting.Trim(s.Store.URL)
-	if url == None || url == "" && len(drivers) == 0 {
+	if url == none || url == "" && len(drivers) == 0 {
 		return nil, persistence.Location{}, nil
 	}
 	at := persistence.Location{
 		URL: cmp.Or(url, defaultStore(name, drivers)), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
-		ConnectionsMax: s.Store.ConnectionsMax, SchemaMustExist: s.Store.emptySchema != "",
+		ConnectionsMax: s.Store.ConnectionsMax,
 	}
 	driver, err := driverFor(at.URL, "-data", drivers)
 	if err != nil && url == "" {
@@ -70,7 +70,7 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 // error message.
 func driverFor(url, flag string, drivers []persistence.Driver) (persistence.Driver, error) {
 	if strings.HasPrefix(url, "-") { // as after "-data $UNSET -plaintext"; it must not become the name of a file
-		return nil, fmt.Errorf("%s has no value, and took the next flag for one: name a database or a file, with ./ before a leading dash; %w", flag, errUsage)
+		return nil, fmt.Errorf("%s has no value, and took the next flag for one: name a database or a file, with ./ before a leading dash; %w", flag, ErrUsage)
 	}
 	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(url) })
 	if i < 0 {
@@ -90,13 +90,15 @@ func defaultStore(name string, drivers []persistence.Driver) string {
 	return name + ".db"
 }
 
-func openStorage(ctx context.Context, name string, s *Settings, drivers []persistence.Driver) (*storage, error) {
+// OpenStorage opens the databases that s names. The caller must close the result.
+func OpenStorage(ctx context.Context, name string, s Settings, asked Invocation, drivers []persistence.Driver) (*Storage, error) {
 	driver, at, err := locateStore(name, s, drivers)
 	if err != nil {
 		return nil, err
 	}
-	st := &storage{}
-	if st.separate, err = locateSQL(s.Store, drivers); err != nil {
+	at.SchemaMustExist = asked.emptySchema != ""
+	st := &Storage{}
+	if st.separate, err = locateSQL(*s.Store, drivers); err != nil {
 		return nil, err
 	}
 	if driver != nil {
@@ -105,7 +107,7 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 	}
 	switch {
 	case at.SchemaMustExist && errors.Is(err, persistence.ErrNoSchema):
-		err = fmt.Errorf("%s is empty: name the schema, or leave it out to create the default one: %w; %w", s.Store.emptySchema, err, errUsage)
+		err = fmt.Errorf("%s is empty: name the schema, or leave it out to create the default one: %w; %w", asked.emptySchema, err, ErrUsage)
 	case err != nil || st.separate.driver == nil:
 	case st.pools.application != nil:
 		err = fmt.Errorf("-sql is for a store without SQL, but the driver %s keeps reminders and tables in the database of -data: leave -sql out", st.driver)
@@ -113,14 +115,14 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 		st.pools, err = st.separate.open(ctx, st.store)
 	}
 	if err != nil {
-		return nil, errors.Join(err, st.close())
+		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
 }
 
 // openStore opens the store and the driver's SQL pools, and reads the journal's stamp. The caller
 // must close st, even after an error.
-func (st *storage) openStore(ctx context.Context, driver persistence.Driver, at persistence.Location) error {
+func (st *Storage) openStore(ctx context.Context, driver persistence.Driver, at persistence.Location) error {
 	st.driver, st.url = fmt.Sprintf("%T", driver), at.URL
 	st.owner = at.Owner
 	at.OnChange = st.logChange
@@ -192,7 +194,7 @@ func (e foreignStore) Error() string {
 		"or, once no node of that cluster runs any more, pass -take-over-from %[1]s", e.cause.Owner, e.cause.Caller)
 }
 
-func (st *storage) logChange(err error) {
+func (st *Storage) logChange(err error) {
 	switch sys := st.sys.Load(); {
 	case sys == nil:
 	case err == nil:
@@ -204,24 +206,25 @@ func (st *storage) logChange(err error) {
 	}
 }
 
-// configure adds two protections to the membership settings in s. A cluster that this node forms
+// Configure adds two protections to the membership settings in s. A cluster that this node forms
 // gets a newer stamp than any in the journal, even if the clock is behind. And the journal's id is
-// published under journalKey, so that nodes with a different journal can't join.
-func (st *storage) configure(s *Settings, journalKey string) {
+// published under journalKey, so that nodes with a different journal can't join. An empty
+// journalKey stands for the default.
+func (st *Storage) Configure(s Settings, journalKey string) {
 	if st.store == nil {
 		return
 	}
-	st.journalKey = journalKey
+	st.journalKey = cmp.Or(journalKey, journalSetting)
 	m := &s.Cluster.Membership
 	m.CreatedAfter = max(m.CreatedAfter, int64(min(st.stamp, math.MaxInt64)))
-	m.Settings = append(m.Settings, membership.Setting{Key: journalKey, Value: st.store.ID()})
+	m.Settings = append(m.Settings, membership.Setting{Key: st.journalKey, Value: st.store.ID()})
 	st.separate.configure(m)
 }
 
-// offerLeases lets the cluster node on sys use the leases of the journal's database, if there are
+// OfferLeases lets the cluster node on sys use the leases of the journal's database, if there are
 // any. They decide partitions under the strategy LeaseMajority. If the database belongs to this
 // cluster alone, the node also asks it before forming a cluster.
-func (st *storage) offerLeases(sys *actor.System) error {
+func (st *Storage) OfferLeases(sys *actor.System) error {
 	leases := st.leases()
 	if leases == nil {
 		return nil
@@ -234,7 +237,7 @@ func (st *storage) offerLeases(sys *actor.System) error {
 }
 
 // leases returns the lease store in the journal's database, or nil if there is none.
-func (st *storage) leases() lease.Store {
+func (st *Storage) leases() lease.Store {
 	if provider, ok := st.store.(lease.StoreProvider); ok {
 		if leases := provider.Leases(); !isNil(leases) {
 			return leases
@@ -250,9 +253,9 @@ func letsDatabaseSleep(leases lease.Store) bool {
 	return ok && s.LetsDatabaseSleep()
 }
 
-// backend returns the stores for the node that runs on sys. It also logs which databases are open,
+// Backend returns the stores for the node that runs on sys. It also logs which databases are open,
 // and directs later reports about the store's health to sys.
-func (st *storage) backend(sys *actor.System) Backend {
+func (st *Storage) Backend(sys *actor.System) Backend {
 	st.sys.Store(sys)
 	st.logOpen(sys)
 	b := Backend{DB: st.pools.application}
@@ -272,7 +275,7 @@ func (st *storage) backend(sys *actor.System) Backend {
 // preferStore makes b use the store's own storage for offsets and reminders, if a store without SQL
 // provides it. That storage takes precedence over the -sql database, so that adding the flag
 // neither restarts projections nor loses reminders.
-func (st *storage) preferStore(b *Backend) {
+func (st *Storage) preferStore(b *Backend) {
 	if provider, ok := st.store.(projection.OffsetsProvider); ok {
 		if offsets := provider.Offsets(); !isNil(offsets) {
 			b.Offsets = offsets
@@ -291,7 +294,7 @@ func isNil(value any) bool {
 	return value == nil || v.Kind() == reflect.Pointer && v.IsNil()
 }
 
-func (st *storage) logOpen(sys *actor.System) {
+func (st *Storage) logOpen(sys *actor.System) {
 	if st.store != nil {
 		sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
 	}
@@ -307,7 +310,8 @@ func (st *storage) logOpen(sys *actor.System) {
 	}
 }
 
-func (st *storage) close() error {
+// Close closes all databases. Call it after the actors that use them have stopped.
+func (st *Storage) Close() error {
 	err := st.pools.close()
 	if st.store == nil {
 		return err

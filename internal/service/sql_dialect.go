@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"context"
@@ -35,12 +35,12 @@ type dialects struct {
 	choose func() Backend
 }
 
-// dialects returns the checks for the pools of st, which n uses.
-func (st *storage) dialects(n *Node) (d dialects) {
+// dialects returns the checks for the pools of st, given the backend b that st has returned.
+func (st *Storage) dialects(b Backend, life *Lifecycle) (d dialects) {
 	if st.pools.application == nil || st.pools.knownDialect {
 		return d
 	}
-	d.application = newPoolDialect(n, st.pools.application)
+	d.application = newPoolDialect(life, st.pools.application)
 	if st.separate.driver != nil {
 		// The store's own storage is preferred to this database anyway, and reading its id has
 		// already run Troupe's statements in the runtime pool.
@@ -48,12 +48,12 @@ func (st *storage) dialects(n *Node) (d dialects) {
 	}
 	d.runtime = d.application
 	if st.pools.runtime != nil {
-		d.runtime = newPoolDialect(n, st.pools.runtime)
+		d.runtime = newPoolDialect(life, st.pools.runtime)
 	}
 	_, offsets := st.store.(projection.OffsetsProvider)
 	_, reminders := st.store.(reminder.StoreProvider)
 	if offsets || reminders {
-		d.choose = sync.OnceValue(func() Backend { return st.chooseBackend(n, d.runtime) })
+		d.choose = sync.OnceValue(func() Backend { return st.chooseBackend(life.ctx, b, d.runtime) })
 	}
 	return d
 }
@@ -68,15 +68,14 @@ func ownDriver(driver persistence.Driver) bool {
 	return strings.HasPrefix(t.PkgPath(), reflect.TypeFor[persistence.Driver]().PkgPath()+"/")
 }
 
-// chooseBackend returns the backend of n, in which the store's own storage for offsets and reminders
+// chooseBackend returns a copy of b in which the store's own storage for offsets and reminders
 // replaces pool if that has another dialect. In PostgreSQL and SQLite they stay in the pool, because
 // existing installations have them there.
-func (st *storage) chooseBackend(n *Node, pool *poolDialect) Backend {
-	b := n.backend
+func (st *Storage) chooseBackend(life context.Context, b Backend, pool *poolDialect) Backend {
 	switch err := pool.atStart(); {
 	case errors.Is(err, sqltable.ErrDialect):
 		st.preferStore(&b)
-	case err != nil && n.life.Err() == nil: // a stopping node starts no components
+	case err != nil && life.Err() == nil: // a stopping node starts no components
 		// Without an answer, a guess could restart every projection and lose all reminders. So each
 		// call asks again, and fails until the database has answered.
 		var own Backend
@@ -91,25 +90,6 @@ func (st *storage) chooseBackend(n *Node, pool *poolDialect) Backend {
 	return b
 }
 
-// offsets returns the storage for the progress of a projection, or nil if the node has none. The
-// error reports that the only place for it is a database of another dialect.
-func (n *Node) offsets() (projection.Offsets, error) {
-	offsets := n.Backend().Offsets
-	if inSQL, ok := offsets.(*projection.SQLOffsets); ok && inSQL != nil {
-		return offsets, n.dialects.runtime.require(inSQL.DB)
-	}
-	return offsets, nil
-}
-
-// reminders is like offsets, but returns the storage for reminders.
-func (n *Node) reminders() (reminder.Store, error) {
-	reminders := n.Backend().Reminders
-	if inSQL, ok := reminders.(*reminder.SQL); ok && inSQL != nil {
-		return reminders, n.dialects.runtime.require(inSQL.DB)
-	}
-	return reminders, nil
-}
-
 // poolDialect finds out whether one pool understands Troupe's statements.
 type poolDialect struct {
 	db      *sql.DB
@@ -121,15 +101,15 @@ type poolDialect struct {
 	refusal func() error
 }
 
-func newPoolDialect(n *Node, db *sql.DB) *poolDialect {
+func newPoolDialect(life *Lifecycle, db *sql.DB) *poolDialect {
 	p := &poolDialect{db: db}
-	p.atStart = sync.OnceValue(func() error { return p.ask(n.life, dialectWait) })
+	p.atStart = sync.OnceValue(func() error { return p.ask(life.ctx, dialectWait) })
 	p.refusal = sync.OnceValue(func() error {
 		err := p.atStart()
 		if err == nil || errors.Is(err, sqltable.ErrDialect) {
 			return explainDialect(err)
 		}
-		return n.OnUp(p.awaitDialect)
+		return life.OnUp(p.awaitDialect)
 	})
 	return p
 }

@@ -1,8 +1,7 @@
-package troupe
+package service
 
 import (
 	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -25,21 +24,33 @@ const (
 	alsoVariable = "CLUSTER_SECRET_ALSO"
 )
 
-// Check reads the configuration file, the environment and the flags as [Run] does, and returns the
-// error with which a node would reject the settings; see [config.Check]. It also returns the
-// warnings that the node would log. Check opens no store and no port. It modifies Options.Settings,
-// so don't start a node with that value afterwards. Options.Loaded must be false.
-func Check(name string, o Options) (warnings []string, err error) {
-	if o.Loaded {
-		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
+// Sources describes where the settings of a node come from. The fields without a comment are those
+// of troupe.Options.
+type Sources struct {
+	Name     string   // the name of the service
+	Into     any      // pointer to the program's struct that receives the file and the variables
+	Settings Settings // the node's own sections of Into
+
+	Drivers   []persistence.Driver
+	Flags     func(*flag.FlagSet)
+	Forms     []config.Form
+	Args      []string
+	Loaded    bool
+	Configure func() error
+
+	HasOpenAPI bool // whether the flag -openapi exists
+}
+
+// Load reads the configuration file, the environment and the flags into o.Into.
+func (o Sources) Load() (Invocation, error) { return o.load(config.Loader.Load) }
+
+// Check is like Load, but also returns the errors that a node would report only during its start.
+func (o Sources) Check() (warnings []string, err error) {
+	asked, err := o.load(config.Loader.Check)
+	if err != nil {
+		return asked.Warnings, setting.NameToken(err, asked.TokenSource)
 	}
-	asked, err := load(name, o, config.Loader.Check)
-	if err == nil {
-		err = checkConnectionsMax(name, asked.settings.Store, o.Drivers)
-	} else if asked.settings != nil {
-		err = setting.NameToken(err, asked.settings.tokenSource(o))
-	}
-	return asked.warnings, err
+	return asked.Warnings, checkConnectionsMax(o.Name, *o.Settings.Store, o.Drivers)
 }
 
 // minConnections is the smallest Store.ConnectionsMax that the PostgreSQL driver accepts.
@@ -49,7 +60,7 @@ const minConnections = 4
 var postgresURL = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|dbname)=`)
 
 // checkConnectionsMax returns an error if s.ConnectionsMax is too low for PostgreSQL. It duplicates
-// the driver's check, because the caller of [Check] may not include that driver. Other stores
+// the driver's check, because the caller of troupe.Check may not include that driver. Other stores
 // ignore the setting. If there is neither a URL nor a driver, the kind of store is unknown, and the
 // check applies.
 func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Driver) error {
@@ -64,70 +75,67 @@ func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Dri
 	return nil
 }
 
-// invocation is the result of reading the configuration file, the environment and the flags: the
-// settings, and whether to do something other than running a node.
-type invocation struct {
-	settings  *Settings
-	warnings  []string // warnings about the settings, for the node's log
-	backupDir string   // directory given with -backup; empty to run a node
+// Invocation holds what the configuration file, the environment and the flags specify besides the
+// settings, such as a request to do something other than running a node.
+type Invocation struct {
+	Warnings      []string // warnings about the settings, for the node's log
+	TokenSource   string   // the variable that supplies the management token, or ""
+	PrintsOpenAPI bool     // whether the flag -openapi is set
+	BackupDir     string   // directory given with -backup; empty to run a node
 	// backupIncomplete is the flag -backup-incomplete, which lets a backup succeed even if an
 	// additional journal can't be copied.
 	backupIncomplete bool
-	printsOpenAPI    bool // whether the flag -openapi is set
+	emptySchema      string // the variable or the line of the file that has left Store.Schema empty, if any
 }
 
 // load reads the settings from the configuration file, the environment and the flags. read is
 // config.Loader.Load or config.Loader.Check.
-func load(name string, o Options, read func(config.Loader, string, any) error) (_ invocation, err error) {
-	into := o.Settings
-	if into == nil {
-		into = new(Settings)
-	}
-	s := into.nodeSettings()
+func (o Sources) load(read func(config.Loader, string, any) error) (asked Invocation, err error) {
+	s := o.Settings
 	// This default comes before the other sources, unlike those of complete, because they turn the
 	// setting off by writing its zero value.
-	if runtime.GOOS == "linux" && config.AllowsProofOfDeath(s.Config) {
+	if runtime.GOOS == "linux" && config.AllowsProofOfDeath(*s.Config) {
 		s.Cluster.ProofOfDeath = true
 	}
 	if o.Loaded {
 		err = s.complete(o)
-		return invocation{settings: s.clone()}, err
+		return Invocation{TokenSource: s.tokenSource(o)}, err
 	}
-	flags := newFlags(name, s, o)
+	flags := newFlags(o)
 	// Flags override the file, so they are applied after it. But -config names the file, so parse
 	// the flags once beforehand without applying them.
-	given, err := flags.values(o.Args, func(file string) bool { return hasOnlySettings(file, into, o.Forms) })
+	given, err := flags.values(o.Args, func(file string) bool { return hasOnlySettings(file, o.Into, o.Forms) })
 	if err != nil {
-		return invocation{}, err
+		return Invocation{}, err
 	}
 	// The document doesn't depend on the settings, so a build can print it without having any.
-	if on, _ := strconv.ParseBool(given["openapi"]); on && o.OpenAPI != nil {
-		return invocation{settings: s.clone(), printsOpenAPI: true}, nil
+	if on, _ := strconv.ParseBool(given["openapi"]); on && o.HasOpenAPI {
+		return Invocation{PrintsOpenAPI: true}, nil
 	}
 	if dir, ok := given["backup"]; ok && setting.Trim(dir) == "" {
-		return invocation{}, fmt.Errorf("-backup is empty: name a new directory; %w", errUsage)
+		return Invocation{}, fmt.Errorf("-backup is empty: name a new directory; %w", ErrUsage)
 	}
-	var warnings []string
 	empty := map[string]string{}
 	err = read(config.Loader{
 		Forms: o.Forms,
-		Warn:  func(warning string) { warnings = append(warnings, warning) },
+		Warn:  func(warning string) { asked.Warnings = append(asked.Warnings, warning) },
 		Empty: func(key, place string) { empty[key] = place },
 		Complete: func(isSet func(key string) bool) error {
-			sources := storeSources{initial: s.Store, flags: given, empty: empty, isSet: isSet}
+			sources := storeSources{initial: *s.Store, flags: given, empty: empty, isSet: isSet}
 			if err := s.readFlags(flags.FlagSet, o.Args); err != nil {
 				return err
 			}
 			if err := s.complete(o); err != nil {
 				return err
 			}
-			return sources.refuseNewStore(name, &s.Store, o.Drivers)
+			asked.emptySchema = sources.emptyPlace("store.schema", "", sources.initial.Schema, s.Store.Schema)
+			return sources.refuseNewStore(o.Name, *s.Store, o.Drivers)
 		},
-	}, given["config"], into)
-	asked := invocation{settings: s.clone(), warnings: warnings}
-	asked.backupDir, asked.backupIncomplete = setting.Trim(given["backup"]), flags.isOn("backup-incomplete")
-	if err == nil && asked.backupIncomplete && asked.backupDir == "" {
-		err = fmt.Errorf("-backup-incomplete needs -backup; %w", errUsage)
+	}, given["config"], o.Into)
+	asked.TokenSource = s.tokenSource(o)
+	asked.BackupDir, asked.backupIncomplete = setting.Trim(given["backup"]), flags.isOn("backup-incomplete")
+	if err == nil && asked.backupIncomplete && asked.BackupDir == "" {
+		err = fmt.Errorf("-backup-incomplete needs -backup; %w", ErrUsage)
 	}
 	return asked, err
 }
@@ -135,7 +143,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 // hasOnlySettings reports whether file loads without an error into a new value of the same type as
 // like. It returns false for anything but a regular file, because a pipe can be read only once, and
 // the application needs its contents.
-func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
+func hasOnlySettings(file string, like any, forms []config.Form) bool {
 	t := reflect.TypeOf(like)
 	info, err := os.Stat(file)
 	if err != nil || !info.Mode().IsRegular() || t.Kind() != reflect.Pointer {
@@ -147,17 +155,17 @@ func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 
 // readFlags applies the flags in args to s. It also reads the management token and the cluster
 // secret from the environment, unless they are already set.
-func (s *Settings) readFlags(flags *flag.FlagSet, args []string) error {
+func (s Settings) readFlags(flags *flag.FlagSet, args []string) error {
 	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(setting.TokenVariable)))
 	if err := flags.Parse(args); err != nil {
-		return fmt.Errorf("%w; %w", err, errUsage)
+		return fmt.Errorf("%w; %w", err, ErrUsage)
 	}
 	return s.readSecretVariable()
 }
 
 // readSecretVariable reads the cluster's shared secret from CLUSTER_SECRET, and a second one from
 // CLUSTER_SECRET_ALSO, unless a secret is already configured.
-func (s *Settings) readSecretVariable() error {
+func (s Settings) readSecretVariable() error {
 	wire := &s.Cluster.Remote
 	first, second := os.Getenv(secretVariable), os.Getenv(alsoVariable)
 	hasSecond := strings.TrimSpace(second) != ""
@@ -182,9 +190,9 @@ func (s *Settings) readSecretVariable() error {
 	return nil
 }
 
-// complete fills in this package's defaults, calls o.Configure, and validates the Store and HTTP
+// complete fills in a service's defaults, calls o.Configure, and validates the Store and HTTP
 // settings.
-func (s *Settings) complete(o Options) error {
+func (s Settings) complete(o Sources) error {
 	if s.Cluster.Remote.Listen == "" {
 		fallback := clusterListenDefault
 		if s.discoversThroughDatabase() {
@@ -193,7 +201,7 @@ func (s *Settings) complete(o Options) error {
 		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, fallback)
 	}
 	if o.Configure != nil {
-		if err := o.Configure(s); err != nil {
+		if err := o.Configure(); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"context"
@@ -27,10 +27,10 @@ const (
 	forwardTime = 500 * time.Millisecond
 )
 
-// workersStop implements the two shutdown tasks of a worker pool: workOff lets the workers finish
-// their backlog, and finish stops the pool. See "When a node stops" at [Workers]. Its methods
+// WorkersStop implements the two shutdown tasks of a worker pool: workOff lets the workers finish
+// their backlog, and finish stops the pool. See "When a node stops" at troupe.Workers. Its methods
 // express points in time as durations since the beginning of the stop.
-type workersStop struct {
+type WorkersStop struct {
 	cluster *cluster.Cluster
 	sys     *actor.System
 	name    string
@@ -62,7 +62,16 @@ func (p *nodePools) mayPassJobs(now time.Duration) bool {
 	return p.count.Load() > 1 && (p.announcing.Load() > 0 || now-time.Duration(p.lastBusy.Load()) < allIdleFor)
 }
 
-func (s *workersStop) addTasks(pool actor.PID) error {
+// NewWorkersStop returns the shutdown tasks for this node's pool of the named workers.
+func NewWorkersStop(cl *cluster.Cluster, name string) *WorkersStop {
+	return &WorkersStop{cluster: cl, sys: cl.System(), name: name}
+}
+
+// Attach receives the pool's handle when the pool starts; see [workpool.Config].
+func (s *WorkersStop) Attach(p workpool.Pool) { s.pool = p }
+
+// AddTasks registers the shutdown tasks, once the pool's actor has started.
+func (s *WorkersStop) AddTasks(pool actor.PID) error {
 	var err error
 	if s.siblings, err = actor.Extension(s.sys, func(*actor.System) (*nodePools, error) { return &nodePools{}, nil }); err != nil {
 		return err
@@ -78,7 +87,7 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 
 // workOff is the pool's first shutdown task. It diverts new jobs to other nodes, and delays the
 // stop of this node's services and entities while the workers finish their backlog.
-func (s *workersStop) workOff(context.Context) error {
+func (s *WorkersStop) workOff(context.Context) error {
 	if s.isOutOfCluster() {
 		return nil
 	}
@@ -117,7 +126,7 @@ func (s *workersStop) workOff(context.Context) error {
 
 // announce notifies the routers that this node is stopping, and waits briefly until they have sent
 // the jobs that they are holding back.
-func (s *workersStop) announce() {
+func (s *WorkersStop) announce() {
 	s.siblings.announcing.Add(1)
 	defer s.siblings.announcing.Add(-1)
 	confirmed := s.pool.AnnounceStop()
@@ -134,7 +143,7 @@ func (s *workersStop) announce() {
 // the beginning of the stop. If the stop has a time limit, workOff and finish together use half of
 // it, and leave the other half to the rest of the program. Without a limit, both tasks together fit
 // into the 30 s that Kubernetes allows by default.
-func (s *workersStop) workOffEnd() time.Duration {
+func (s *WorkersStop) workOffEnd() time.Duration {
 	if limit := s.limit(); limit > 0 {
 		return limit/2 - s.timeout()
 	}
@@ -151,7 +160,7 @@ func latestStart(b workpool.Backlog, end time.Duration) time.Duration {
 
 // finish is the pool's second shutdown task. It waits for the routers' last jobs, lets the workers
 // or other nodes handle them, and then stops the pool.
-func (s *workersStop) finish(pool actor.PID) error {
+func (s *WorkersStop) finish(pool actor.PID) error {
 	s.awaitRouters()
 	began := s.elapsed()
 	s.emptyQueue()
@@ -179,7 +188,7 @@ func (s *workersStop) finish(pool actor.PID) error {
 //
 // shrankAt is the time at which the backlog last shrank, measured from the beginning of the stop,
 // or 0 if it never did.
-func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
+func (s *WorkersStop) emptyMailboxes() (shrankAt time.Duration) {
 	began, smallest := s.elapsed(), s.pool.Backlog().LongestWaiting()
 	for smallest > 1 && !s.isOutOfCluster() {
 		end := min(s.workOffEnd(), max(began, shrankAt)+s.timeout())
@@ -197,7 +206,7 @@ func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
 // emptyQueue waits until the workers or other nodes have taken the jobs in the shared queue, or the
 // time for starting jobs is over. It doesn't send jobs to other nodes early in the stop, because
 // the other nodes may be about to stop too, and the last of them would be left with all the jobs.
-func (s *workersStop) emptyQueue() {
+func (s *WorkersStop) emptyQueue() {
 	end := s.elapsed() + access.System(s.sys).Budget.Allow(s.sys.Clock().Now(), s.timeout())
 	if limit := s.limit(); limit > 0 {
 		end = min(end, limit)
@@ -217,14 +226,14 @@ func (s *workersStop) emptyQueue() {
 
 // forwardQueue sends the jobs in the pool's shared queue to other nodes, and waits for that
 // transfer. lastChance is true if this node's workers can no longer be expected to finish them.
-func (s *workersStop) forwardQueue(lastChance bool) {
+func (s *WorkersStop) forwardQueue(lastChance bool) {
 	done, sent := s.pool.HandOver(s.routerPath(), lastChance)
 	transit.Await(context.Background(), s.sys, transit.Transfer{What: s.transferName(), Done: done, Progress: sent, Finite: true})
 }
 
 // awaitRouters waits, for a limited time, until the routers on all reachable members have stopped
 // sending jobs to this node's worker pool. It waits only if this node has the status Exiting.
-func (s *workersStop) awaitRouters() {
+func (s *WorkersStop) awaitRouters() {
 	sys, view := s.sys, s.cluster.State()
 	var routers []actor.PID
 	avoided := avoidedMembers(s.cluster, view)
@@ -269,34 +278,37 @@ func sendsHere(ctx context.Context, at actor.PID) bool {
 
 // isOutOfCluster reports whether the node is downed or isn't a member. Such a node must stop its
 // entities without delay, because other nodes are about to start them.
-func (s *workersStop) isOutOfCluster() bool {
+func (s *WorkersStop) isOutOfCluster() bool {
 	status := s.cluster.Status()
 	return status == membership.Down || status == membership.Removed
 }
 
 // pause sleeps for the polling interval workersCheckEvery, but not beyond end, which is measured
 // from the beginning of the node's stop.
-func (s *workersStop) pause(end time.Duration) {
+func (s *WorkersStop) pause(end time.Duration) {
 	// Can't fail with a background context.
 	_ = await.Sleep(context.Background(), s.sys, min(workersCheckEvery, end-s.elapsed()))
 }
 
-func (s *workersStop) elapsed() time.Duration {
+func (s *WorkersStop) elapsed() time.Duration {
 	now := s.sys.Clock().Now()
 	began, _ := access.System(s.sys).Budget.Span(now)
 	return now.Sub(began)
 }
 
 // limit returns the time limit of the node's whole stop, or 0 if there is none.
-func (s *workersStop) limit() time.Duration {
+func (s *WorkersStop) limit() time.Duration {
 	_, limit := access.System(s.sys).Budget.Span(s.sys.Clock().Now())
 	return limit
 }
 
 // timeout returns the timeout of PhaseClusterExiting, 10 s by default. The deadlines of the pool's
 // shutdown are derived from it.
-func (s *workersStop) timeout() time.Duration { return s.sys.PhaseTimeout(actor.PhaseClusterExiting) }
+func (s *WorkersStop) timeout() time.Duration { return s.sys.PhaseTimeout(actor.PhaseClusterExiting) }
 
-func (s *workersStop) routerPath() string { return "/user/" + routerName(s.name) }
+func (s *WorkersStop) routerPath() string { return "/user/" + RouterName(s.name) }
 
-func (s *workersStop) transferName() string { return "the messages of workers " + s.name }
+func (s *WorkersStop) transferName() string { return "the messages of workers " + s.name }
+
+// RouterName returns the name of the router that distributes the jobs of the named workers.
+func RouterName(workers string) string { return workers + "-router" }

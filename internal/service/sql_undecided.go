@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -21,9 +21,10 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-var errUsage = errors.New("see -help")
+// ErrUsage is wrapped by the errors that report an invalid command line.
+var ErrUsage = errors.New("see -help")
 
-// commandLine is a flag set with the application's flags and this package's built-in flags. If both
+// commandLine is a flag set with the application's flags and Troupe's built-in flags. If both
 // define a name, the application's flag is used.
 type commandLine struct {
 	*flag.FlagSet
@@ -51,7 +52,8 @@ func (c commandLine) isOn(name string) bool {
 	return !c.replaced[name] && c.Lookup(name).Value.String() == "true"
 }
 
-func newFlags(name string, s *Settings, o Options) commandLine {
+func newFlags(o Sources) commandLine {
+	name, s := o.Name, o.Settings
 	replaced := map[string]bool{}
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	if o.Flags != nil {
@@ -60,7 +62,7 @@ func newFlags(name string, s *Settings, o Options) commandLine {
 	flags.SetOutput(io.Discard) // the caller reports errors
 	own := flag.NewFlagSet(name, flag.ContinueOnError)
 	s.defineFlags(name, own)
-	if o.OpenAPI != nil {
+	if o.HasOpenAPI {
 		own.Bool("openapi", false, "print the OpenAPI document of the HTTP API and exit")
 	}
 	own.VisitAll(func(f *flag.Flag) {
@@ -73,7 +75,7 @@ func newFlags(name string, s *Settings, o Options) commandLine {
 	return commandLine{flags, replaced}
 }
 
-func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
+func (s Settings) defineFlags(name string, flags *flag.FlagSet) {
 	text := func(flagName string, to *string, usage string) {
 		flags.Func(flagName, usage, func(v string) error {
 			*to = cmp.Or(setting.Trim(v), *to)
@@ -131,7 +133,7 @@ func withoutPassword(url string) string {
 	return url
 }
 
-func (s *Settings) setConnectionsMax(text string) error {
+func (s Settings) setConnectionsMax(text string) error {
 	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
@@ -143,12 +145,12 @@ func (s *Settings) setConnectionsMax(text string) error {
 	return nil
 }
 
-func (s *Settings) setDiscovery(text string) error {
+func (s Settings) setDiscovery(text string) error {
 	switch strings.ToLower(setting.Trim(text)) {
 	case "": // ignore an empty value, as from an unset shell variable
 	case "database":
 		s.Cluster.Discovery = cluster.DiscoveryDatabase
-	case None:
+	case none:
 		s.Cluster.Discovery = cluster.DiscoveryNone
 	default:
 		return errors.New("want database or none; other kinds of discovery are set in the section cluster.bootstrap")
@@ -156,7 +158,7 @@ func (s *Settings) setDiscovery(text string) error {
 	return nil
 }
 
-func (s *Settings) setLogLevel(name string) error {
+func (s Settings) setLogLevel(name string) error {
 	level, err := zerolog.ParseLevel(strings.Replace(strings.ToLower(name), "warning", "warn", 1))
 	if err != nil || name == "" {
 		return errors.New("want debug, info, warn or error")
@@ -168,7 +170,7 @@ func (s *Settings) setLogLevel(name string) error {
 	return nil
 }
 
-func (s *Settings) setStopBudget(text string) error {
+func (s Settings) setStopBudget(text string) error {
 	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
@@ -180,7 +182,7 @@ func (s *Settings) setStopBudget(text string) error {
 	return nil
 }
 
-func (s *Settings) setProofOfDeath(text string) (err error) {
+func (s Settings) setProofOfDeath(text string) (err error) {
 	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
@@ -188,7 +190,7 @@ func (s *Settings) setProofOfDeath(text string) (err error) {
 	return err
 }
 
-func (s *Settings) setTLS(list string) error {
+func (s Settings) setTLS(list string) error {
 	files := setting.SplitList(list)
 	if len(files) != 3 {
 		return fmt.Errorf("%d files: want three, the certificate, the key and the authorities", len(files))
@@ -224,9 +226,9 @@ func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, er
 		flags.Usage()
 		return nil, err
 	case err != nil:
-		return nil, fmt.Errorf("%w; %w", err, errUsage)
+		return nil, fmt.Errorf("%w; %w", err, ErrUsage)
 	case dry.NArg() > 0:
-		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", withoutPassword(dry.Arg(0)), errUsage)
+		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", withoutPassword(dry.Arg(0)), ErrUsage)
 	}
 	return values, nil
 }

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -26,19 +26,18 @@ type storeSources struct {
 }
 
 // refuseNewStore returns an error if, because of an empty value, a node with the final settings s
-// would create an SQLite file. Only the database knows whether a schema exists, so an empty schema is
-// merely noted in s, for [locateStore].
-func (from storeSources) refuseNewStore(name string, s *StoreSettings, drivers []persistence.Driver) error {
+// would create an SQLite file. Only the database knows whether a schema exists, so [OpenStorage]
+// handles an empty schema.
+func (from storeSources) refuseNewStore(name string, s StoreSettings, drivers []persistence.Driver) error {
 	if len(drivers) == 0 {
 		return nil
 	}
-	s.emptySchema = from.emptyPlace("store.schema", "", from.initial.Schema, s.Schema)
 	for _, c := range []struct{ place, url string }{
 		{from.emptyPlace("store.url", "data", from.initial.URL, s.URL), cmp.Or(setting.Trim(s.URL), defaultStore(name, drivers))},
 		{from.emptyPlace("store.sql", "sql", from.initial.SQL, s.SQL), setting.Trim(s.SQL)},
 	} {
 		if c.place != "" && isNewFile(c.url) {
-			return fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", c.place, c.url, errUsage)
+			return fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", c.place, c.url, ErrUsage)
 		}
 	}
 	return nil
@@ -67,7 +66,7 @@ func isNewFile(url string) bool {
 	path, isSQLite := strings.CutPrefix(url, "sqlite:")
 	if isSQLite {
 		path = strings.TrimPrefix(path, "//")
-	} else if url == "" || url == None || databaseLocation.MatchString(url) {
+	} else if url == "" || url == none || databaseLocation.MatchString(url) {
 		return false
 	}
 	_, err := os.Stat(path)

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"context"
@@ -33,13 +33,14 @@ type incompleteBackup interface {
 	Omitted() []string
 }
 
-// backUp implements the flag -backup: it copies the store of the named service into
-// asked.backupDir. If signals is set, an interrupt or SIGTERM cancels the backup.
-func backUp(ctx context.Context, name string, asked invocation, drivers []persistence.Driver, signals bool) error {
-	driver, at, err := locateStore(name, asked.settings, drivers)
+// BackUp implements the flag -backup: it copies the store of the named service into
+// asked.BackupDir. If signals is set, an interrupt or SIGTERM cancels the backup.
+func BackUp(ctx context.Context, name string, s Settings, asked Invocation, drivers []persistence.Driver, signals bool) error {
+	driver, at, err := locateStore(name, s, drivers)
 	if err != nil {
 		return err
 	}
+	at.SchemaMustExist = asked.emptySchema != ""
 	if driver == nil {
 		return errors.New("-backup: this node has no store; pass the -data of the nodes that have one")
 	}
@@ -47,7 +48,7 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 	if !ok {
 		return fmt.Errorf("-backup: the driver %T makes no backups; use the database's own tool, such as pg_dump for PostgreSQL or nodetool snapshot for Cassandra", driver)
 	}
-	if url := setting.Trim(asked.settings.Store.SQL); url != "" && url != None && !asked.backupIncomplete {
+	if url := setting.Trim(s.Store.SQL); url != "" && url != none && !asked.backupIncomplete {
 		return errors.New("-backup doesn't copy the database of -sql; use that database's own tool, and pass -backup-incomplete")
 	}
 	if signals { // lets an interrupted backup remove its partial copy
@@ -55,7 +56,7 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 		ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer release()
 	}
-	err = copier.Backup(ctx, at, asked.backupDir)
+	err = copier.Backup(ctx, at, asked.BackupDir)
 	if _, incomplete := errors.AsType[incompleteBackup](err); !incomplete {
 		return err
 	}
@@ -69,16 +70,16 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 // includeInBackups records in the node's main store which journals and snapshot stores the hosted
 // entity types use. The flag -backup doesn't run the setup function, so it has no other way to find
 // those stores.
-func (n *Node) includeInBackups() error {
-	store, ok := n.backend.Store.(backupIndex)
+func (cs *Components) includeInBackups() error {
+	store, ok := cs.store.(backupIndex)
 	if !ok {
 		return nil
 	}
 	unwrapped, snapshots := map[string]persistence.Journal{}, map[string]persistence.SnapshotStore{}
-	for _, t := range n.hosted {
+	for _, t := range cs.hosted {
 		unwrapped[t.kind], snapshots[t.kind] = journals.UnwrapBreakers(t.journal), t.snapshots
 	}
-	roles := slices.Sorted(slices.Values(n.cluster.Config().Roles))
+	roles := slices.Sorted(slices.Values(cs.cluster.Config().Roles))
 	// Don't use the node's context: a stop during setup would then be reported as a failure. The
 	// store has its own timeouts.
 	return store.IncludeInBackups(context.Background(), "roles="+strings.Join(roles, ","), unwrapped, snapshots)

@@ -1,4 +1,4 @@
-package troupe
+package service
 
 import (
 	"cmp"
@@ -94,7 +94,7 @@ type separateSQL struct {
 
 func locateSQL(s StoreSettings, drivers []persistence.Driver) (separateSQL, error) {
 	url := setting.Trim(s.SQL)
-	if url == "" || url == None {
+	if url == "" || url == none {
 		return separateSQL{}, nil
 	}
 	driver, err := driverFor(url, "-sql", drivers)
