@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/fencing"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -47,7 +48,7 @@ func TestOldEpochsAreRefused(t *testing.T) {
 		require.Equal(t, want, testkit.ExpectAs[fencing.Refused](events))
 	}
 	require.EqualValues(t, 2, m.Refusals())
-	require.EqualValues(t, 2, persistence.Fenced(sys).Load())
+	require.EqualValues(t, 2, component.Fenced(sys).Load())
 }
 
 func TestErrorsAndPanicsEndACall(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -32,7 +33,7 @@ func (r Refused) Unwrap() error { return persistence.ErrFenced }
 func refuse(count *atomic.Uint64, sys *actor.System, r Refused) error {
 	count.Add(1)
 	if sys != nil {
-		persistence.Fenced(sys).Add(1)
+		component.Fenced(sys).Add(1)
 		sys.Publish(r)
 	}
 	return r

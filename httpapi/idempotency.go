@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -150,7 +151,7 @@ func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (id 
 		return id, false, invalid(FieldError{k.parts[i].location(), "the field is required and must not be zero, because it identifies the request"})
 	}
 	// Troupe reserves some keys that begin with a zero byte.
-	if len(key) > persistence.IDMax || strings.HasPrefix(key, "\x00troupe") {
+	if len(key) > journals.IDMax || strings.HasPrefix(key, "\x00troupe") {
 		return id, false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a short text, such as a UUID")
 	}
 	return id, k.harmless || k.declared && (key != "" || hasKey), nil

@@ -169,7 +169,7 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 // The events of a limit are Troupe's own too, but they are that entity's whole history.
 func isBookkeeping(q entityQuery, e persistence.Event) bool {
 	isLimit := strings.HasPrefix(q.typ, permit.TypeOf("")) && q.id == permit.EntityID
-	return e.Name == persistence.HandledName || journals.IsSystemEvent(e.Name, e.Tags) && !isLimit
+	return e.Name == journals.HandledName || journals.IsSystemEvent(e.Name, e.Tags) && !isLimit
 }
 
 func tagBytes(e persistence.Event) (size int) {

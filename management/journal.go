@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )
@@ -190,7 +191,7 @@ func contentOf(sys *actor.System, id string, e persistence.Event) (content any, 
 func (h journalHandler) storedEventOf(id string, e persistence.Event) adminapi.StoredEvent {
 	b, sys := headOf(e), h.sys
 	content, hasContent, err := contentOf(sys, id, e)
-	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
+	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == journals.HandledName {
 		content, hasContent = message, true
 	}
 	if hasContent { // false for bookkeeping records, such as the id of a handled command

@@ -221,7 +221,7 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 func (m *metrics) ofOwners(cl *cluster.Cluster) {
 	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.",
 		sampleValue(cl.Audit().Found()))
-	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(persistence.Fenced(cl.System()).Load()))
+	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(component.Fenced(cl.System()).Load()))
 }
 
 func (m *metrics) ofSharding(sys *actor.System) {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/management"
@@ -96,7 +97,7 @@ func TestAPausedCourierHasOneFinding(t *testing.T) {
 func TestACourierThatCannotReadItsProgressHasOneFinding(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		journal := persistence.NewMemory()
-		unknown := []persistence.Event{{Seq: 1, Name: persistence.HandledName, Payload: []byte("?")}}
+		unknown := []persistence.Event{{Seq: 1, Name: journals.HandledName, Payload: []byte("?")}}
 		require.NoError(t, journal.Append(t.Context(), outbox.ProgressID("order"), actor.Epoch{}, unknown))
 		_, host := openBank(t, nodes, journal)
 		require.Regexp(t, `^outbox-failing: .*order \(.*only a newer release knows.*\n$`, host.findingsOfDelivery())
@@ -107,9 +108,9 @@ func TestACourierThatCannotReadItsProgressHasOneFinding(t *testing.T) {
 func TestPendingMessagesAreReportedWhileNoNodeHasTheirOutbox(t *testing.T) {
 	journal := persistence.NewMemory()
 	message := outbox.Message{To: outbox.Address{Type: "account", ID: "42"}}
-	require.NoError(t, journal.Append(t.Context(), outbox.StartID("order"), actor.Epoch{}, []persistence.Event{{Seq: 1, Name: persistence.HandledName}}))
+	require.NoError(t, journal.Append(t.Context(), outbox.StartID("order"), actor.Epoch{}, []persistence.Event{{Seq: 1, Name: journals.HandledName}}))
 	require.NoError(t, journal.Append(t.Context(), "order/1", actor.Epoch{},
-		[]persistence.Event{{Seq: 1, Name: persistence.HandledName, Tags: []string{outbox.Tag}, Payload: message.Append(nil)}}))
+		[]persistence.Event{{Seq: 1, Name: journals.HandledName, Tags: []string{outbox.Tag}, Payload: message.Append(nil)}}))
 	inClusterWith(t, management.Config{Token: token}, func(t *testing.T, nodes []*node) {
 		_, err := troupe.Attach(nodes[0].cl, troupe.Backend{Store: journal}, troupe.Settings{}, func(*troupe.Node) error { return nil })
 		require.NoError(t, err)

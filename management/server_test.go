@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
@@ -110,7 +111,7 @@ func TestHealthAndMetricsAreOpen(t *testing.T) {
 			{Name: "slow", Run: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }},
 		}})
 		require.NoError(t, err)
-		persistence.Fenced(n.cl.System()).Add(1)
+		component.Fenced(n.cl.System()).Add(1)
 		for path, want := range map[string]struct {
 			status int
 			body   []string

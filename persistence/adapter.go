@@ -116,7 +116,7 @@ func (a *Adapters) add(one *Adapter) error {
 	switch {
 	case one.name == "" && !one.writes:
 		return fmt.Errorf("%w: an adapter without a name", ErrInvalid)
-	case one.name == DeletedName || one.name == HandledName:
+	case one.name == DeletedName || one.name == journals.HandledName:
 		return fmt.Errorf("%w: %s: this event belongs to package persistence", ErrInvalid, one.label())
 	case one.from != nil && one.translate == nil:
 		return fmt.Errorf("%w: %s: its function is nil", ErrInvalid, one.label())
@@ -229,7 +229,7 @@ func (a *Adapters) appendTo(b []byte, s codec.Scope, event any) (name string, pa
 
 // Decode decodes a stored event and applies its adapter, if any. It returns one event, or as many
 // as the adapter returns. The event [DeletedName] decodes to a [Deleted]. Troupe's internal events
-// ([HandledName], and the records of remembered entities) decode to no events.
+// (bookkeeping, and the records of remembered entities) decode to no events.
 //
 // s is the actor system's codec scope, or a scope with at least the system's registry. Errors
 // include the event's persistence id, sequence number and name.
@@ -237,7 +237,7 @@ func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 	if stored.Name == DeletedName {
 		return []any{Deleted{}}, nil
 	}
-	if stored.Name == HandledName || journals.IsUntypedEvent(stored.Name) {
+	if stored.Name == journals.HandledName || journals.IsUntypedEvent(stored.Name) {
 		return nil, nil
 	}
 	events, err := a.decode(s, stored.Name, stored.Payload)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -264,7 +265,7 @@ func TestInvalidAdaptersAreRefused(t *testing.T) {
 		"makes an unregistered event": {[]persistence.Adapter{persistence.FromJournal("wallet.Moved.v1", func(movedV1) []secret { return nil })}, codec.ErrUnregistered, "secret"},
 		"stores an unregistered one":  {[]persistence.Adapter{persistence.ToJournal(func(secret) secretV1 { return secretV1{} })}, codec.ErrUnregistered, "adapter for persistence_test.secret"},
 		"stores an interface":         {[]persistence.Adapter{persistence.ToJournal(func(event) movedV1 { return movedV1{} })}, persistence.ErrInvalid, "one for each type"},
-		"a remembered command":        {[]persistence.Adapter{persistence.Drop(persistence.HandledName)}, persistence.ErrInvalid, "belongs to package persistence"},
+		"a remembered command":        {[]persistence.Adapter{persistence.Drop(journals.HandledName)}, persistence.ErrInvalid, "belongs to package persistence"},
 		"the event of a deletion":     {[]persistence.Adapter{persistence.Drop(persistence.DeletedName)}, persistence.ErrInvalid, "belongs to package persistence"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -57,8 +57,10 @@ func (b *batch) add(e Event) *Event {
 	return &b.events[len(b.events)-1]
 }
 
-// addRecord adds a [HandledName] event that contains the bookkeeping record o.
-func (b *batch) addRecord(o outcome) { b.add(Event{Name: HandledName, Payload: o.Append(nil)}) }
+// addRecord adds a journals.HandledName event that contains the bookkeeping record o.
+func (b *batch) addRecord(o outcome) {
+	b.add(Event{Name: journals.HandledName, Payload: o.Append(nil)})
+}
 
 // last returns the sequence number of the batch's last event. For an empty batch, it returns that
 // of the last event stored before the batch.
@@ -70,7 +72,7 @@ func (b *batch) last() uint64 { return b.after + uint64(len(b.events)) }
 func (w *write) reserveOutcome() {
 	if w.id.Key != "" {
 		w.outcomeAt = len(w.batch.events)
-		w.batch.add(Event{Name: HandledName})
+		w.batch.add(Event{Name: journals.HandledName})
 	}
 }
 
@@ -126,7 +128,7 @@ func (e *entity) checkLimits(w *write) error {
 // maxOutcome is an upper bound on the encoded size of a command's id and replies. maxAnswers counts
 // three times, because a reply takes at least one byte and its two length prefixes add at most two
 // bytes for each of its bytes.
-const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize + 2*journals.OriginSize
+const maxOutcome = journals.IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize + 2*journals.OriginSize
 
 // outcomeFiller is a placeholder payload of the maximum size. It stands in for a command's id and
 // replies when limits are checked before the replies are known.

@@ -28,7 +28,7 @@ func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, events
 	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
 	journal, readable := journals.UnwrapBreakers(s.cfg.Journal).(ReadJournal)
 	if !readable {
-		return states.Changes{All: true}, await.Sleep(ctx, s.sys, PollEvery)
+		return states.Changes{All: true}, await.Sleep(ctx, s.sys, journals.PollEvery)
 	}
 	for {
 		changes, err := s.pollChanges(ctx, journal, after, eventsMax)
@@ -40,7 +40,7 @@ func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, events
 }
 
 // pollChanges returns the persistence ids that have changed since the position after. If it finds
-// no change, it waits for a commit or for [PollEvery] before it returns.
+// no change, it waits for a commit or for journals.PollEvery before it returns.
 func (s *storage) pollChanges(ctx context.Context, journal ReadJournal, after states.Position, eventsMax int) (states.Changes, error) {
 	var committed actor.Latch
 	if n, ok := journal.(Notifier); ok {
@@ -52,11 +52,11 @@ func (s *storage) pollChanges(ctx context.Context, journal ReadJournal, after st
 	case err != nil:
 		return states.Changes{}, err
 	case found.incomplete:
-		return states.Changes{All: true, Next: found.Next}, await.Sleep(ctx, s.sys, PollEvery)
+		return states.Changes{All: true, Next: found.Next}, await.Sleep(ctx, s.sys, journals.PollEvery)
 	case found.All || len(found.IDs) > 0:
 		return found.Changes, nil
 	}
-	if err := await.Wake(ctx, s.sys, &committed, PollEvery); err != nil {
+	if err := await.Wake(ctx, s.sys, &committed, journals.PollEvery); err != nil {
 		return states.Changes{}, err
 	}
 	return found.Changes, await.Sleep(ctx, s.sys, commitPause)

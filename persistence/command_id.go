@@ -44,7 +44,7 @@ type Identified interface {
 type CommandID struct {
 	// Key identifies the command. For example, it can be a random string that the sender generates
 	// once and uses for every attempt. If Number is set, Key identifies the sender instead. It has
-	// at most [IDMax] bytes.
+	// at most 1,024 bytes.
 	Key string
 	// Number is for senders that number their commands from 1, and send the next one when the
 	// last one is done. An actor remembers only the last number of such a sender, so the sender
@@ -53,20 +53,20 @@ type CommandID struct {
 }
 
 // check returns an error if the key is missing, too long or reserved, or if storing the id takes the append
-// over [AppendMax]. events is the number of events in the append, including the one that stores the
+// over journals.AppendMax. events is the number of events in the append, including the one that stores the
 // id.
 func (id CommandID) check(events int) error {
 	switch {
 	case id.Key == "" && id.Number != 0: // ignoring the id would apply a retry twice
 		return fmt.Errorf("%w: the CommandID of the command has a Number but no Key: put the name of the sender into Key, "+
 			"or return the zero CommandID for a command that needs no id", ErrInvalid)
-	case len(id.Key) > IDMax:
-		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
+	case len(id.Key) > journals.IDMax:
+		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), journals.IDMax)
 		return errclass.Mark(err, errclass.ErrCommandKey)
 	case id.Key == journals.PositionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
-	case id.Key != "" && events == AppendMax+1:
-		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
+	case id.Key != "" && events == journals.AppendMax+1:
+		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, journals.AppendMax-1)
 	}
 	return nil
 }

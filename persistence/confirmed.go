@@ -124,7 +124,7 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 		return last, err
 	}
 	id, next := journals.PositionsID(c.ID), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
-	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().Append(nil)}
+	event := Event{Seq: next.seq, Name: journals.HandledName, Time: l.progress(), Payload: next.positions.record().Append(nil)}
 	if err := c.Journal.Append(l, id, actor.Epoch{}, []Event{event}); err != nil || next.seq%staleMax != 0 {
 		return next, err
 	}

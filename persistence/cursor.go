@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // cursor implements [states.Cursor]. It rebuilds an entity's state as a recovery does, but doesn't
@@ -299,7 +300,7 @@ func (r *recovery) findDeletion() error {
 		if err != nil && !errors.Is(err, ErrCorrupt) { // the state doesn't need a damaged event before its snapshot
 			return err
 		}
-		if e.Name != HandledName {
+		if e.Name != journals.HandledName {
 			r.lastChange = e.Name
 		}
 	}
@@ -350,7 +351,7 @@ func (s *storage) lastChangeIn(l *idleTimeout, from, to uint64) (change, newest 
 			return change, newest, err
 		}
 		newest = e
-		if e.Name != HandledName {
+		if e.Name != journals.HandledName {
 			change = e
 		}
 		l.progress()

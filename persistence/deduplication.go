@@ -10,16 +10,9 @@ import (
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
-const (
-	// HandledName is the name of Troupe's bookkeeping events. They record a command's id and
-	// replies, its position in a feed, its changes to reminders, or a durable message. They are
-	// stored in the same append as the command's own events, normally before them.
-	// [Adapters.Decode] returns no values for them.
-	HandledName = "troupe.persistence.Handled.v1"
-	// maxAnswers is the maximum total size, in bytes, of the replies that are stored with a command
-	// in order to answer its duplicates.
-	maxAnswers = 4 << 10
-)
+// maxAnswers is the maximum total size, in bytes, of the replies that are stored with a command in
+// order to answer its duplicates.
+const maxAnswers = 4 << 10
 
 // idPolicy specifies whose ids an entity remembers.
 type idPolicy uint8

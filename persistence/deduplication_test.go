@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 )
@@ -134,7 +135,7 @@ func TestOnlyCommandsThatStoredEventsAreRemembered(t *testing.T) {
 	again(payAs[unsent]{pay: by("local answer")}, nil, persistence.ErrRepeated)
 	require.Equal(t, 4, ask(t, ref, balance{}))
 
-	_, err := actor.Ask(t.Context(), ref, payBy(strings.Repeat("k", persistence.IDMax+1), 0, 1))
+	_, err := actor.Ask(t.Context(), ref, payBy(strings.Repeat("k", journals.IDMax+1), 0, 1))
 	require.ErrorIs(t, err, persistence.ErrInvalid)
 	require.Equal(t, 6, ask(t, ref, payBy("", 0, 2)), "without a key")
 	require.Equal(t, 8, ask(t, ref, payBy("", 0, 2)))

@@ -111,7 +111,7 @@ package persistence
 // redelivery from another command that carries the same delivery, and gaps.go from one that later
 // deliveries have overtaken.
 //
-// Besides the user's events, an append may contain bookkeeping records: events named HandledName
+// Besides the user's events, an append may contain bookkeeping records: events named journals.HandledName
 // that hold a command's id and replies, feed positions, reminder tokens or a durable message. They
 // use up sequence numbers, but Evolve never sees them. Snapshots include the command ids, positions
 // and tokens, so that these survive the deletion of events.

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/storage/journals"
@@ -185,7 +186,7 @@ func (e *entity) fail(ctx *actor.Context, err *Error) {
 	switch {
 	case errors.Is(err, ErrFenced):
 		// The stored epoch never decreases, so a restart with this epoch would be fenced too.
-		e.store.counts.fenced.Add(1)
+		component.Fenced(e.store.sys).Add(1)
 		ctx.Log().Error().Str("id", err.ID).Stringer("epoch", e.store.cfg.Epoch).Err(err).Msg("replaced as owner, stopping")
 		// The stop is sent before the failure, so the actor stops whatever the supervisor
 		// decides. The supervisor still learns of the failure, and can wait before it

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 )
 
@@ -72,7 +73,7 @@ func (s *storage) addTags(l *idleTimeout, found map[string]bool, from, to uint64
 		switch e.Name {
 		case DeletedName:
 			clear(found)
-		case HandledName:
+		case journals.HandledName:
 		default:
 			for _, tag := range e.Tags {
 				if !strings.HasPrefix(tag, traceTag) && len(found) <= maxInheritedTags {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/testkit"
@@ -251,10 +252,10 @@ func TestStoredCommandsOfADurableStateStillDeduplicate(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	const digest = ",\x98\xae\x93f2\xf8;c\xbb\f\x98\x1d\xfc\x19<"
 	require.NoError(t, store.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{
-		{Seq: 1, Name: persistence.HandledName, Payload: []byte("\bimporter\a\x01\x03int\x01\x14")},
+		{Seq: 1, Name: journals.HandledName, Payload: []byte("\bimporter\a\x01\x03int\x01\x14")},
 		{Seq: 2, Name: "wallet.Purse.v1", Payload: []byte("\x83\xa7Balance\n\xa7History\xc0\xa6Frozen\xc2")},
-		{Seq: 3, Name: persistence.HandledName, Payload: []byte("\x0e\x00troupe.erased\x00\x01\x10" + digest + "\x01\a")},
-		{Seq: 4, Name: persistence.HandledName, Payload: []byte("\x03ada\x00\x01\x03int\x01\x1e")},
+		{Seq: 3, Name: journals.HandledName, Payload: []byte("\x0e\x00troupe.erased\x00\x01\x10" + digest + "\x01\a")},
+		{Seq: 4, Name: journals.HandledName, Payload: []byte("\x03ada\x00\x01\x03int\x01\x1e")},
 		{Seq: 5, Name: "wallet.Purse.v1", Payload: []byte("\x83\xa7Balance\x0f\xa7History\xc0\xa6Frozen\xc2")},
 	}))
 	ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[pay] {

@@ -11,22 +11,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // Size limits of events and snapshots. They apply to every store, so that programs are portable
-// between stores. A journal with tighter limits declares them as an [AppendChecker].
+// between stores. Package storekit has the limits of ids, names and appends. A journal with tighter
+// limits declares them as an [AppendChecker].
 const (
-	// IDMax is the longest persistence id in bytes.
-	IDMax = 1024
-	// NameMax is the longest name of an event or snapshot in bytes.
-	NameMax = 255
 	// PayloadMax is the largest payload of one event in bytes.
 	PayloadMax = 1 << 20
-	// AppendMax is the largest number of events in one append.
-	AppendMax = 10_000
-	// AppendBytesMax is the largest total size of the payloads in one append, in bytes.
-	AppendBytesMax = 16 << 20
-	// TagsMax is the largest number of tags of one event. Each has at most NameMax bytes.
+	// TagsMax is the largest number of tags of one event. Each has at most 255 bytes.
 	TagsMax = 32
 	// SnapshotMax is the largest payload of a snapshot in bytes.
 	SnapshotMax = 64 << 20
@@ -131,13 +125,13 @@ func checksumTime(t time.Time) int64 {
 }
 
 // CheckID returns an error that wraps [ErrInvalid] unless id is a valid persistence id: 1 to
-// [IDMax] bytes of UTF-8 without zero bytes.
+// 1,024 bytes of UTF-8 without zero bytes.
 func CheckID(id string) error {
 	switch {
 	case id == "":
 		return fmt.Errorf("%w: the persistence id is empty", ErrInvalid)
-	case len(id) > IDMax:
-		return fmt.Errorf("%w: persistence id of %d bytes, at most %d are allowed", ErrInvalid, len(id), IDMax)
+	case len(id) > journals.IDMax:
+		return fmt.Errorf("%w: persistence id of %d bytes, at most %d are allowed", ErrInvalid, len(id), journals.IDMax)
 	case !storable(id):
 		return fmt.Errorf("%w: persistence id %q is not valid UTF-8 without zero bytes", ErrInvalid, id)
 	}
@@ -171,9 +165,9 @@ func storable(text string) bool {
 }
 
 func checkName(kind, id, name string) error {
-	if name == "" || len(name) > NameMax || !storable(name) {
+	if name == "" || len(name) > journals.NameMax || !storable(name) {
 		return fmt.Errorf("%w: %s of %q has the name %.300q; 1 to %d bytes of UTF-8 without zero bytes are allowed",
-			ErrInvalid, kind, id, name, NameMax)
+			ErrInvalid, kind, id, name, journals.NameMax)
 	}
 	return nil
 }
@@ -185,8 +179,8 @@ func CheckAppend(id string, events []Event) error {
 	if err := CheckID(id); err != nil {
 		return err
 	}
-	if len(events) > AppendMax {
-		return fmt.Errorf("%w: append of %d events to %q, at most %d are allowed", ErrInvalid, len(events), id, AppendMax)
+	if len(events) > journals.AppendMax {
+		return fmt.Errorf("%w: append of %d events to %q, at most %d are allowed", ErrInvalid, len(events), id, journals.AppendMax)
 	}
 	bytes := 0
 	for i := range events {
@@ -214,8 +208,8 @@ func CheckAppend(id string, events []Event) error {
 			}
 		}
 	}
-	if bytes > AppendBytesMax {
-		return fmt.Errorf("%w: append of %d bytes to %q, at most %d are allowed", ErrInvalid, bytes, id, AppendBytesMax)
+	if bytes > journals.AppendBytesMax {
+		return fmt.Errorf("%w: append of %d bytes to %q, at most %d are allowed", ErrInvalid, bytes, id, journals.AppendBytesMax)
 	}
 	return nil
 }

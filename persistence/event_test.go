@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 func summed() Event {
@@ -92,5 +93,5 @@ func TestHeadRejectsOlderEpochsAndOutOfSequenceAppends(t *testing.T) {
 func TestErrorsSayWhoAndWhat(t *testing.T) {
 	_, err := Head{Highest: 5}.Append("account|alice", actor.Epoch{}, []Event{{Seq: 9}})
 	require.EqualError(t, err, `"account|alice": sequence number conflict: event 9 was to be appended, the journal is at 5`)
-	require.ErrorContains(t, CheckAppend(strings.Repeat("x", IDMax+1), nil), "1025 bytes, at most 1024")
+	require.ErrorContains(t, CheckAppend(strings.Repeat("x", journals.IDMax+1), nil), "1025 bytes, at most 1024")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/testkit"
@@ -192,7 +193,7 @@ func TestFencedOwnerStops(t *testing.T) {
 		require.ErrorIs(t, failed.Err, persistence.ErrFenced)
 		require.Equal(t, 3, ask(t, now, deposit{Amount: 2}))
 		require.Equal(t, []event{deposited{1}, deposited{2}}, stored(t, store))
-		require.EqualValues(t, 1, persistence.Fenced(sys).Load())
+		require.EqualValues(t, 1, component.Fenced(sys).Load())
 	})
 	t.Run("and its supervisor knows why, but can't keep it", func(t *testing.T) {
 		sys, store := system(t), persistence.NewMemory()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -63,7 +64,7 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 				yield(Envelope{}, fmt.Errorf("follow events: the system has %w", actor.ErrStopped))
 				return
 			}
-			if err := await.Wake(ctx, sys, latch, PollEvery); err != nil {
+			if err := await.Wake(ctx, sys, latch, journals.PollEvery); err != nil {
 				yield(Envelope{}, err)
 				return
 			}

@@ -168,7 +168,7 @@ func (g *gathering) timeOfNext(now time.Time) time.Time {
 
 // fits reports whether the append stays within all limits if the events of w are added.
 func (g *gathering) fits(w *write) bool {
-	if len(g.events)+len(w.batch.events) > AppendMax || g.bytes+sizeOfEvents(w.batch.events) > maxGatheredBytes {
+	if len(g.events)+len(w.batch.events) > journals.AppendMax || g.bytes+sizeOfEvents(w.batch.events) > maxGatheredBytes {
 		return false
 	}
 	store := &g.entity.store

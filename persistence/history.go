@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // History implements [states.Cursor].
@@ -70,7 +71,7 @@ func (s *storage) inPages(ctx context.Context, left span) iter.Seq2[Event, error
 // are none for a bookkeeping record, and any number if an adapter converts e. It reports whether
 // the caller should continue with the next event.
 func (s *storage) yieldDecoded(e Event, yield func(states.Event) bool) (more bool, _ error) {
-	if e.Name == HandledName {
+	if e.Name == journals.HandledName {
 		return true, nil
 	}
 	values, err := s.readEvents(nil, &e)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // extent is a number of events, and the total size of their payloads.
@@ -21,7 +22,7 @@ type extent struct{ events, bytes int }
 // event may exceed the limit on bytes.
 const (
 	quietTailEvents, quietTailBytes = 128, 64 << 10
-	burstTailEvents, burstTailBytes = AppendMax, 4 * maxGatheredBytes
+	burstTailEvents, burstTailBytes = journals.AppendMax, 4 * maxGatheredBytes
 )
 
 // burstKeptFor is how long a tail keeps the events of a burst, so that readers that are still busy with

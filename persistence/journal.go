@@ -46,9 +46,41 @@ type Repairer interface {
 	SetHead(ctx context.Context, id string, h Head) error
 }
 
-// EventWriter writes events. All of its methods are atomic, even if other processes share
-// the store.
-type EventWriter interface {
+// Submitter is an optional interface of a [Journal] that can append asynchronously. Event-sourced
+// actors use it if available, so that thousands of concurrent writes don't each need a waiting
+// goroutine.
+type Submitter interface {
+	// Submit starts the equivalent of [Journal.Append], and returns true without waiting. The
+	// journal calls done once with the result, on any goroutine; done must not block. If ctx is
+	// done before the write has begun, nothing is stored. The events must not change until done is
+	// called.
+	//
+	// If the journal can't accept the write at the moment, Submit does nothing and returns false.
+	// The caller should then use Append.
+	//
+	// A type that embeds a journal and overrides Append must override Submit too.
+	Submit(ctx context.Context, id string, epoch actor.Epoch, events []Event, done func(error)) bool
+}
+
+// AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of
+// [CheckAppend]. An actor refuses a command whose events fail the check, and keeps running without
+// a recovery. The check assumes about 13 KiB for the stored replies of a deduplicated command (see
+// [Identified]).
+//
+// A type that wraps such a journal must forward the method. Journals wrapped by [WithBreaker] are
+// checked automatically.
+type AppendChecker interface {
+	// CheckAppendLimits returns an error that wraps [ErrInvalid] if Append would refuse events
+	// regardless of the stored data. It does no I/O, and neither retains nor modifies the events.
+	CheckAppendLimits(id string, events []Event) error
+}
+
+// Journal stores the events of many persistence ids. Its methods block until they are done or
+// ctx ends, and are safe for concurrent use. Successive calls for one id take effect in order. Each
+// write is atomic, even if other processes share the store. Every implementation must pass the
+// conformance kit of package persistencetest.
+type Journal interface {
+	EventReader
 	// Claim records epoch as the owner of id (see [Head.Fence]), and returns the sequence number of
 	// the last event ever appended, or 0 for an unknown id. Once Claim has returned, no writer with
 	// an older epoch can write to id. Every recovery begins with a claim, so that only the caller
@@ -76,43 +108,6 @@ type EventWriter interface {
 	// may remove the data of many events in steps, which it then finishes even if the call fails
 	// with [ErrInDoubt]; until then [ReadJournal.Events] may still yield some of them.
 	DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error
-}
-
-// Submitter is an optional interface of a [Journal] that can append asynchronously. Event-sourced
-// actors use it if available, so that thousands of concurrent writes don't each need a waiting
-// goroutine.
-type Submitter interface {
-	// Submit starts the equivalent of [EventWriter.Append], and returns true without waiting. The
-	// journal calls done once with the result, on any goroutine; done must not block. If ctx is
-	// done before the write has begun, nothing is stored. The events must not change until done is
-	// called.
-	//
-	// If the journal can't accept the write at the moment, Submit does nothing and returns false.
-	// The caller should then use Append.
-	//
-	// A type that embeds a journal and overrides Append must override Submit too.
-	Submit(ctx context.Context, id string, epoch actor.Epoch, events []Event, done func(error)) bool
-}
-
-// AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of
-// [CheckAppend]. An actor refuses a command whose events fail the check, and keeps running without
-// a recovery. The check assumes about 13 KiB for the stored replies of a deduplicated command (see
-// [Identified]).
-//
-// A type that wraps such a journal must forward the method. Journals wrapped by [WithBreaker] are
-// checked automatically.
-type AppendChecker interface {
-	// CheckAppendLimits returns an error that wraps [ErrInvalid] if Append would refuse events
-	// regardless of the stored data. It does no I/O, and neither retains nor modifies the events.
-	CheckAppendLimits(id string, events []Event) error
-}
-
-// Journal stores the events of many persistence ids. Its methods block until they are done or
-// ctx ends, and are safe for concurrent use. Successive calls for one id take effect in order.
-// Every implementation must pass the conformance kit of package persistencetest.
-type Journal interface {
-	EventReader
-	EventWriter
 }
 
 // SnapshotStore stores snapshots. Its methods block until they are done or ctx ends, and

@@ -45,7 +45,7 @@ type memoryID struct {
 // NewMemory returns an empty store.
 func NewMemory() *Memory { return &Memory{} }
 
-// Claim implements [EventWriter].
+// Claim implements [Journal].
 func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	if err := ready(ctx, id); err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
@@ -88,7 +88,7 @@ func (m *Memory) removeIfEmpty(id string, entry *memoryID) {
 	}
 }
 
-// Append implements [EventWriter].
+// Append implements [Journal].
 func (m *Memory) Append(ctx context.Context, id string, epoch actor.Epoch, events []Event) error {
 	if err := CheckAppend(id, events); err != nil {
 		return fmt.Errorf("append: %w", err)
@@ -128,7 +128,7 @@ func (m *Memory) append(id string, epoch actor.Epoch, events []Event) (tell []li
 	return tell, nil
 }
 
-// DeleteTo implements [EventWriter].
+// DeleteTo implements [Journal].
 func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	if err := ready(ctx, id); err != nil {
 		return fmt.Errorf("delete: %w", err)

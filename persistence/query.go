@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -179,6 +178,3 @@ type Notifier interface {
 	// may go unnoticed, so readers must poll as well.
 	Notify(f func()) (stop func())
 }
-
-// PollEvery is how often a reader looks for new events when it isn't notified of any.
-const PollEvery = 250 * time.Millisecond

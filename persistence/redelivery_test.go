@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 )
@@ -103,8 +104,8 @@ func TestADeletionKnowsADeliveryWhosePositionWasNotStored(t *testing.T) {
 // refusedDeletions returns deletion commands that no store accepts.
 func refusedDeletions() map[string]instruction {
 	return map[string]instruction{
-		"key": {Delete: true, ID: persistence.CommandID{Key: strings.Repeat("k", persistence.IDMax+1)}},
-		"tag": {Delete: true, Tag: strings.Repeat("t", persistence.NameMax+1)},
+		"key": {Delete: true, ID: persistence.CommandID{Key: strings.Repeat("k", journals.IDMax+1)}},
+		"tag": {Delete: true, Tag: strings.Repeat("t", journals.NameMax+1)},
 	}
 }
 

@@ -56,7 +56,7 @@ type recovery struct {
 	evolving string // name of the event that Evolve is applying; stays set if Evolve panics
 
 	// lastChange is the name of the last replayed event that isn't a bookkeeping record
-	// ([HandledName]).
+	// (journals.HandledName).
 	lastChange string
 
 	// basis identifies an event that the journal must still contain for the state to be valid. Only
@@ -279,7 +279,7 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 		r.reset(stored.Seq)
 		r.lastChange = DeletedName
 		return events, nil
-	case HandledName:
+	case journals.HandledName:
 		return events, r.readRecord(stored)
 	}
 	events, err := r.store.readEvents(events, stored)
@@ -293,7 +293,7 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 	return events, err
 }
 
-// readRecord decodes the bookkeeping record in a [HandledName] event, and applies it to the
+// readRecord decodes the bookkeeping record in a journals.HandledName event, and applies it to the
 // recovery.
 func (r *recovery) readRecord(stored *Event) error {
 	o, second, err := journals.DecodeStep(stored.Payload)

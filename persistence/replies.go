@@ -22,7 +22,7 @@ func (r *recovery) restoreReplies() error {
 		return nil
 	}
 	replies, bytes := map[entryKey]outcome{}, 0
-	for to, count := r.highest, uint64(staleMax); r.highest-to < AppendMax && bytes <= maxGatheredBytes+maxOutcome; count *= 2 {
+	for to, count := r.highest, uint64(staleMax); r.highest-to < journals.AppendMax && bytes <= maxGatheredBytes+maxOutcome; count *= 2 {
 		page, err := r.readReplies(to-min(to, count)+1, to)
 		if errors.Is(err, ErrCorrupt) { // the state doesn't depend on these events
 			break
@@ -60,7 +60,7 @@ func (r *recovery) readReplies(from, to uint64) (replyPage, error) {
 		case DeletedName:
 			clear(page.replies)
 			page.isOldest = true
-		case HandledName:
+		case journals.HandledName:
 			if o, err := journals.DecodeRecord(e.Payload); err == nil && o.Key != erasedKey {
 				page.replies[keyOf(o).hashed()] = o
 			}

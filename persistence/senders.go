@@ -66,7 +66,7 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 		if err != nil {
 			return err
 		}
-		if e.Name == HandledName && len(e.Tags) > 0 && e.Tags[0] == outbox.Tag {
+		if e.Name == journals.HandledName && len(e.Tags) > 0 && e.Tags[0] == outbox.Tag {
 			last = e.Seq
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -140,7 +141,7 @@ func (w *wholeStates) apply(stored []Event) {
 		return
 	}
 	last := &stored[len(stored)-1]
-	w.last = storedState{last.Name != HandledName, last.Tags}
+	w.last = storedState{last.Name != journals.HandledName, last.Tags}
 	w.skipsCheck = len(last.Payload) > maxCheckedBytes
 	if w.original != nil {
 		w.original = w.store.ifUnknownFields(last)

@@ -77,7 +77,7 @@ type counts struct {
 	// damaged holds the damaged events of which readers have already warned.
 	damaged *lru.Cache[Position, struct{}]
 
-	recoveries, failures, fenced         atomic.Uint64
+	recoveries, failures                 atomic.Uint64
 	replayed, snapshots, failedSnapshots atomic.Uint64
 	recovering                           atomic.Int64
 	waiting, running                     atomic.Int64 // numbers of queued and running recoveries
@@ -114,8 +114,3 @@ func countsOf(sys *actor.System) *counts {
 	}
 	return c
 }
-
-// Fenced returns the counter of the operations in sys that were refused with [ErrFenced], either by
-// a journal or by a guard from package fencing that was given the system. Your own fencing checks
-// can add to it.
-func Fenced(sys *actor.System) *atomic.Uint64 { return &countsOf(sys).fenced }

@@ -42,7 +42,7 @@ func (r *recovery) skip() error {
 		switch e.Name {
 		case DeletedName:
 			r.erase = e.Seq - 1
-		case HandledName:
+		case journals.HandledName:
 			if o, err := journals.DecodeRecord(e.Payload); err == nil && o.Key == journals.PositionsKey {
 				r.note(o)
 			}
@@ -67,18 +67,18 @@ func (r *recovery) lastState() (iter.Seq2[Event, error], error) {
 		count = maxDeletionEvents
 	}
 	tail, err := r.lastEvents(count)
-	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName {
+	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == journals.HandledName {
 		tail, err = r.lastEvents(maxDeletionEvents)
 	}
 	r.seq = r.highest - 1
 	if len(tail) > 0 {
 		first := len(tail) - 1
 		// Records can come last if they follow a deletion, or if Config.RecoverTo points at one.
-		for first > 0 && tail[first].Name == HandledName {
+		for first > 0 && tail[first].Name == journals.HandledName {
 			first--
 		}
 		for _, e := range tail[:first] {
-			if e.Name == HandledName {
+			if e.Name == journals.HandledName {
 				_ = r.readRecord(&e) // the state doesn't depend on an event that can't be decoded
 			}
 		}

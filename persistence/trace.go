@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // traceTag is the prefix of the tag that stores an event's trace.
@@ -23,7 +24,7 @@ func (e Event) Trace() actor.Trace {
 // addTrace adds t as a tag to each event that has fewer than [TagsMax] tags. It does nothing if t
 // is empty or wouldn't be a valid tag.
 func addTrace(events []Event, t actor.Trace) {
-	if t == "" || len(traceTag)+len(t) > NameMax || !storable(string(t)) {
+	if t == "" || len(traceTag)+len(t) > journals.NameMax || !storable(string(t)) {
 		return
 	}
 	for i := range events {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -163,7 +164,7 @@ func (t *Type) read(ctx context.Context, id string, visit func(event)) (p progre
 		if stored.Name == persistence.DeletedName {
 			return progress{}, errDeleted
 		}
-		if stored.Name == persistence.HandledName {
+		if stored.Name == journals.HandledName {
 			records++
 			continue
 		}

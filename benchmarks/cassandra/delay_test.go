@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/accounts"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -87,7 +88,7 @@ func delays(tb testing.TB, writer, reader store, samples int) compare.Figures {
 	for seq := 1; seq <= 1+samples; seq++ {
 		// Multiples of the golden ratio spread the appends evenly over the projection's period of polling.
 		_, phase := math.Modf(float64(seq) * math.Phi)
-		time.Sleep(time.Duration(phase * float64(persistence.PollEvery)))
+		time.Sleep(time.Duration(phase * float64(journals.PollEvery)))
 		began := time.Now()
 		require.NoError(tb, writer.Append(ctx, kind+"/1", accounts.Epoch, accounts.Stored(seq, seq)))
 		appends = append(appends, milliseconds(time.Since(began)))

@@ -51,7 +51,7 @@ func (s *Store) checkAppend(id string, events []persistence.Event) error {
 	return s.CheckAppendLimits(id, events)
 }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	if err := s.checkAppend(id, events); err != nil {
 		return annotate("append", err)

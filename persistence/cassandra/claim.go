@@ -20,7 +20,7 @@ const (
 	removeHeadCQL = `DELETE highest, fence, settled, provisional FROM @history WHERE id = ? IF provisional = ? AND highest = 0`
 )
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error) {
 	err = s.change(ctx, id, func() (err error) {
 		highest, err = s.claim(ctx, id, epoch)

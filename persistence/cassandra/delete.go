@@ -18,7 +18,7 @@ const (
 	deleteEventsCQL = `DELETE FROM @history WHERE id = ? AND section = 0 AND seq <= ?`
 )
 
-// DeleteTo implements [persistence.EventWriter]. The bytes of the events stay in the servers' files
+// DeleteTo implements [persistence.Journal]. The bytes of the events stay in the servers' files
 // until those are compacted.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	return annotate("delete", s.change(ctx, id, func() error { return s.deleteTo(ctx, id, epoch, seq) }))

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
@@ -20,10 +19,10 @@ const skippingBatches = 10
 
 // IDs implements [persistence.IDReader]. It reads the head of each id that it returns.
 func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	if limit <= 0 || len(prefix) > persistence.IDMax {
+	if limit <= 0 || len(prefix) > storekit.IDMax {
 		return nil, annotate("ids", ctx.Err())
 	}
-	from := max(prefix, after[:min(len(after), persistence.IDMax)]+"\x00")
+	from := max(prefix, after[:min(len(after), storekit.IDMax)]+"\x00")
 	var ids, candidates []string
 	skips, batches := storekit.SkipsDeleted(ctx, prefix), 0
 	confirm := func() error {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/repair"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 func TestIDsAreListedInOrderFromBoundedPartitions(t *testing.T) {
@@ -32,7 +33,7 @@ func TestIDsAreListedInOrderFromBoundedPartitions(t *testing.T) {
 		}
 		return w
 	}
-	all := []string{"c", "ca", strings.Repeat("c", persistence.IDMax)}
+	all := []string{"c", "ca", strings.Repeat("c", storekit.IDMax)}
 	for len(all) < 600 {
 		if id := "c" + word(6); !slices.Contains(all, id) {
 			all = append(all, id)

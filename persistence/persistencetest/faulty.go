@@ -150,7 +150,7 @@ func (f *Faulty) call(ctx context.Context, op Op, id string, carryOut func() err
 	return fault.After
 }
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (f *Faulty) Claim(ctx context.Context, id string, e actor.Epoch) (highest uint64, err error) {
 	err = f.call(ctx, OpClaim, id, func() (err error) {
 		highest, err = f.Journal.Claim(ctx, id, e)
@@ -159,12 +159,12 @@ func (f *Faulty) Claim(ctx context.Context, id string, e actor.Epoch) (highest u
 	return highest, err
 }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (f *Faulty) Append(ctx context.Context, id string, e actor.Epoch, events []persistence.Event) error {
 	return f.call(ctx, OpAppend, id, func() error { return f.Journal.Append(ctx, id, e, events) })
 }
 
-// DeleteTo implements [persistence.EventWriter].
+// DeleteTo implements [persistence.Journal].
 func (f *Faulty) DeleteTo(ctx context.Context, id string, e actor.Epoch, seq uint64) error {
 	return f.call(ctx, OpDeleteTo, id, func() error { return f.Journal.DeleteTo(ctx, id, e, seq) })
 }

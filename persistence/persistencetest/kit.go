@@ -73,14 +73,14 @@ func Events(id string, epoch actor.Epoch, first, last uint64) []persistence.Even
 	return events
 }
 
-func mustAppend(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch, first, last uint64) {
+func mustAppend(t testing.TB, j persistence.Journal, id string, e actor.Epoch, first, last uint64) {
 	t.Helper()
 	if err := j.Append(context.Background(), id, e, Events(id, e, first, last)); err != nil {
 		t.Fatalf("append of events %d to %d of %q: %v", first, last, id, err)
 	}
 }
 
-func mustClaim(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch, want uint64) {
+func mustClaim(t testing.TB, j persistence.Journal, id string, e actor.Epoch, want uint64) {
 	t.Helper()
 	highest, err := j.Claim(context.Background(), id, e)
 	if err != nil {
@@ -91,7 +91,7 @@ func mustClaim(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch
 	}
 }
 
-func mustDeleteTo(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch, seq uint64) {
+func mustDeleteTo(t testing.TB, j persistence.Journal, id string, e actor.Epoch, seq uint64) {
 	t.Helper()
 	if err := j.DeleteTo(context.Background(), id, e, seq); err != nil {
 		t.Fatalf("delete of the events of %q up to %d: %v", id, seq, err)

@@ -67,7 +67,7 @@ func TestKitLogsWhatItSkipsAndGoesOn(t *testing.T) {
 	})
 	require.Empty(t, r.failures)
 	skipped := slices.DeleteFunc(r.log, func(line string) bool { return !strings.HasPrefix(line, "skipped: ") })
-	missing := []string{"AppendChecker", "Submitter", "bounded reads", "bounded reads", "Notifier", "IDReader", "EventWriter"}
+	missing := []string{"AppendChecker", "Submitter", "bounded reads", "bounded reads", "Notifier", "IDReader", "Journal"}
 	require.Len(t, skipped, len(missing))
 	for i, what := range missing {
 		require.Contains(t, skipped[i], what)

@@ -108,7 +108,7 @@ func writeInTurn(ctx context.Context, first, second Store) error {
 // holds a lock in the database.
 type peer struct{ Store }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (p peer) Append(ctx context.Context, id string, e actor.Epoch, events []persistence.Event) (err error) {
 	retry(func() bool {
 		err = p.Store.Append(ctx, id, e, events)
@@ -117,7 +117,7 @@ func (p peer) Append(ctx context.Context, id string, e actor.Epoch, events []per
 	return err
 }
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (p peer) Claim(ctx context.Context, id string, e actor.Epoch) (highest uint64, err error) {
 	retry(func() bool {
 		highest, err = p.Store.Claim(ctx, id, e)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // Snapshots runs the conformance tests for an implementation of [persistence.SnapshotStore]. open
@@ -145,7 +146,7 @@ func invalidSnapshots(t testing.TB, s persistence.SnapshotStore) {
 		snap persistence.Snapshot
 	}{
 		{"no id", change(func(s *persistence.Snapshot) { s.PersistenceID = "" })},
-		{"a long id", change(func(s *persistence.Snapshot) { s.PersistenceID = strings.Repeat("x", persistence.IDMax+1) })},
+		{"a long id", change(func(s *persistence.Snapshot) { s.PersistenceID = strings.Repeat("x", storekit.IDMax+1) })},
 		{"number 0", change(func(s *persistence.Snapshot) { s.Seq = 0 })},
 		{"a number beyond the largest", change(func(s *persistence.Snapshot) { s.Seq = persistence.SeqMax + 1 })},
 		{"no name", change(func(s *persistence.Snapshot) { s.Name = "" })},
@@ -184,9 +185,9 @@ func endedSnapshotContext(t testing.TB, s persistence.SnapshotStore) {
 }
 
 func fencedSnapshot(t testing.TB, s persistence.SnapshotStore) {
-	j, ok := s.(persistence.EventWriter)
+	j, ok := s.(persistence.Journal)
 	if !ok {
-		skip(t, "the store isn't a persistence.EventWriter, so it has no fence")
+		skip(t, "the store isn't a persistence.Journal, so it has no fence")
 		return
 	}
 	mustAppend(t, j, "x", epoch(1), 1, 2)

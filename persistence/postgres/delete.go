@@ -44,7 +44,7 @@ const (
 		SELECT coalesce(last, 0), coalesce(last < (SELECT deleted_to FROM bounds), false) FROM step`
 )
 
-// DeleteTo implements [persistence.EventWriter]. A large deletion removes its rows in several short
+// DeleteTo implements [persistence.Journal]. A large deletion removes its rows in several short
 // transactions; if the call is interrupted, the store removes the rest in the background. A
 // recovery sees the deletion at once, but projections can read the events until their rows are
 // removed.

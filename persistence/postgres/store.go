@@ -256,7 +256,7 @@ func (s *Store) writerOf(w *write) *writer {
 	return s.writers[int(w.sliceColumn())%len(s.writers)]
 }
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	claim := s.releaser.Begin(id, epoch)
 	w := &write{id: id, decide: claim.Decide, claims: true, epoch: epoch}
@@ -279,7 +279,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	return claim.Highest, nil
 }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	w, size, err := appending(id, epoch, events)
 	if err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -118,7 +119,7 @@ func (p *projection) applyChange(ctx *actor.Context) {
 		// Limit the peek: a Pause must succeed even if the journal is down.
 		c, cancel := context.WithCancel(c)
 		defer cancel()
-		defer r.sys.Clock().AfterFunc(persistence.PollEvery*2, cancel).Stop()
+		defer r.sys.Clock().AfterFunc(journals.PollEvery*2, cancel).Stop()
 		unread = r.peek(c, t)
 		return nil
 	}, func(t *task, err error) {

@@ -172,7 +172,7 @@ func (p *projection) claimFailed(ctx *actor.Context, err error) {
 		return
 	}
 	if errors.Is(err, persistence.ErrFenced) {
-		persistence.Fenced(ctx.System()).Add(1)
+		component.Fenced(ctx.System()).Add(1)
 		replaced, _ := errors.AsType[replacedError](err)
 		ctx.System().Publish(component.Refusal{Err: err, Newest: replaced.by})
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Err(err).Msg("replaced by another instance, stopping")

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -90,7 +91,7 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 		return err
 	}
 	p.subscribe(ctx, journal)
-	p.poll(ctx, persistence.PollEvery)
+	p.poll(ctx, journals.PollEvery)
 	p.next(ctx)
 	p.show(ctx)
 	return nil
@@ -175,7 +176,7 @@ func (p *projection) report(ctx *actor.Context) Status {
 const pauseTimer = "pause"
 
 // idlePollEvery is the polling interval of an idle projection whose journal notifies it of the
-// commits of all processes. Otherwise the interval is persistence.PollEvery.
+// commits of all processes. Otherwise the interval is journals.PollEvery.
 const idlePollEvery = time.Second
 
 // poll sets the interval at which the projection polls the journal for new events.
@@ -340,7 +341,7 @@ func (p *projection) advance(ctx *actor.Context, b batch) {
 	if p.cursor.idle && b.notifies && p.subscriber.tail.notified() {
 		p.poll(ctx, idlePollEvery)
 	} else {
-		p.poll(ctx, persistence.PollEvery)
+		p.poll(ctx, journals.PollEvery)
 	}
 	p.heldBack(ctx, b.held)
 	p.missed(ctx, b.deleted)

@@ -216,7 +216,7 @@ func (r reader) peek(ctx context.Context, t *task) error {
 // for Troupe's own system events, unless the filter specifies an id, a kind or a tag.
 func (r reader) decode(e persistence.Event) ([]any, error) {
 	f := r.cfg.Filter
-	if f.Tag == outbox.Tag && e.Name == persistence.HandledName { // the projection reads for a courier
+	if f.Tag == outbox.Tag && e.Name == journals.HandledName { // the projection reads for a courier
 		m, err := outbox.DecodeMessage(e.Payload)
 		return []any{m}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -18,7 +19,7 @@ func TestAProjectionOfAllEventsOmitsSystemEvents(t *testing.T) {
 		{Seq: 3, Name: "troupe.sharding.EntitiesRunning.v1"},
 		{Seq: 4, Name: "troupe.saga.Event.v1"},
 		{Seq: 5, Name: "troupe.delivery.Change.v1"},
-		{Seq: 6, Name: persistence.HandledName},
+		{Seq: 6, Name: journals.HandledName},
 		{Seq: 7, Name: persistence.DeletedName, Tags: []string{"troupe.system"}},
 	}))
 	s.sell(t, "pen/1", 1, 1)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -118,7 +119,7 @@ func TestTwelveProjectionsReadAboutAsOftenAsOne(t *testing.T) {
 				s.sell(t, "pen/1", seq+1, seq+1)
 				time.Sleep(writeEvery)
 			}
-			time.Sleep(persistence.PollEvery + 20*time.Millisecond)
+			time.Sleep(journals.PollEvery + 20*time.Millisecond)
 			synctest.Wait()
 			n = meter.reads.Load()
 			for i, f := range all {
@@ -265,7 +266,7 @@ func TestProjectionsOfRareEventsDoNotReadABusyJournal(t *testing.T) {
 		const rounds, each = 40, 200
 		for round := range uint64(rounds) {
 			s.sell(t, "paper/1", round*each+1, (round+1)*each)
-			time.Sleep(persistence.PollEvery)
+			time.Sleep(journals.PollEvery)
 		}
 		require.Less(t, journal.events.Load(), int64(rounds*each/4))
 	})

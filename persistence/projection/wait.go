@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/pageread"
 )
@@ -109,7 +110,7 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 	}, func(at persistence.Offset, err error) {
 		s.tries++
 		if errors.Is(err, errNotYet) && s.tries < maxSearches {
-			ctx.After(persistence.PollEvery, locateAgain{s})
+			ctx.After(journals.PollEvery, locateAgain{s})
 			return
 		}
 		p.searching = slices.DeleteFunc(p.searching, func(other *search) bool { return other == s })

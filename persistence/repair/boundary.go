@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -32,7 +33,7 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 		return after, err
 	}
 	start, splits, onlyRecords, deduplicates := after, false, true, false
-	for ; start > after-min(after, persistence.AppendMax); start-- {
+	for ; start > after-min(after, journals.AppendMax); start-- {
 		e, ok, err := readable(ctx, s, id, start)
 		if err != nil {
 			return 0, err
@@ -40,7 +41,7 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 		if !ok || !e.Time.Equal(last.Time) { // all events of an append have the same time
 			break
 		}
-		if e.Name != persistence.HandledName {
+		if e.Name != journals.HandledName {
 			onlyRecords = false
 			continue
 		}

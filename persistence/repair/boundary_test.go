@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )
@@ -34,10 +35,10 @@ func TestATruncationLeavesNoRecordsWithoutTheirEvents(t *testing.T) {
 	// command, or a change to reminders.
 	kinds := map[rune]persistence.Event{
 		'e': {Name: "event"},
-		'm': {Name: persistence.HandledName, Tags: []string{outbox.Tag}, Payload: new(outbox.Message).Append(nil)},
-		'p': {Name: persistence.HandledName, Payload: []byte("\x01k\x00\x01\x01l\x02\x00\x00")},
-		'c': {Name: persistence.HandledName, Payload: []byte("\x01k\x00\x00")},
-		'r': {Name: persistence.HandledName},
+		'm': {Name: journals.HandledName, Tags: []string{outbox.Tag}, Payload: new(outbox.Message).Append(nil)},
+		'p': {Name: journals.HandledName, Payload: []byte("\x01k\x00\x01\x01l\x02\x00\x00")},
+		'c': {Name: journals.HandledName, Payload: []byte("\x01k\x00\x00")},
+		'r': {Name: journals.HandledName},
 	}
 	for name, c := range map[string]struct {
 		appends              []string

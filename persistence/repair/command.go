@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -148,7 +149,7 @@ func show(ctx context.Context, t *Tool, s Store, args []string, _ bool) error {
 
 // text returns an event as JSON, or its size if it can't be decoded.
 func (t *Tool) text(e persistence.Event) string {
-	if message, ok := outbox.Describe(t.Types.Scope, e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
+	if message, ok := outbox.Describe(t.Types.Scope, e.Tags, e.Payload); ok && e.Name == journals.HandledName {
 		if text, err := json.Marshal(message); err == nil {
 			return string(text)
 		}

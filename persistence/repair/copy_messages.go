@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -54,7 +55,7 @@ func (c *copier) checkDelivered(ctx context.Context, senders string) error {
 		if err != nil {
 			return err
 		}
-		if e.Name == persistence.HandledName {
+		if e.Name == journals.HandledName {
 			return fmt.Errorf("the message in event %d of %q isn't known to be delivered: %w", e.Seq, e.PersistenceID, errUndelivered)
 		}
 	}
@@ -111,7 +112,7 @@ func (c *copier) checkNoNewMessage(ctx context.Context, senders string) error {
 		if err != nil {
 			return err
 		}
-		if e.Name != persistence.HandledName || !c.selects(e.PersistenceID) {
+		if e.Name != journals.HandledName || !c.selects(e.PersistenceID) {
 			continue
 		}
 		highest, err := c.to.HighestSeq(ctx, e.PersistenceID)

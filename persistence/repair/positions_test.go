@@ -15,7 +15,7 @@ import (
 func withPositions(t *testing.T) *persistence.Memory {
 	s := filled(t)
 	for _, id := range []string{"a/1", "b/1"} {
-		events := []persistence.Event{{Seq: 1, Name: persistence.HandledName}}
+		events := []persistence.Event{{Seq: 1, Name: journals.HandledName}}
 		require.NoError(t, s.Append(t.Context(), journals.PositionsID(id), actor.Epoch{}, events))
 	}
 	return s

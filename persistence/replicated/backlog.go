@@ -132,7 +132,7 @@ func (b *backlog) append(ctx context.Context, queue int, last uint64, records []
 	events, now := make([]persistence.Event, len(records)), b.sys.Clock().Now()
 	for i, payload := range records {
 		// The projections of every release skip events with this name.
-		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: payload}
+		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: journals.HandledName, Time: now, Payload: payload}
 	}
 	fitting := journals.FittingPrefix(b.journal, id, events)
 	if err := b.journal.Append(ctx, id, actor.Epoch{}, fitting); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
@@ -94,7 +95,7 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 		if err != nil {
 			return m, err
 		}
-		if stored.Name == persistence.HandledName { // a change of reminders, which Log.Length doesn't count
+		if stored.Name == journals.HandledName { // a change of reminders, which Log.Length doesn't count
 			continue
 		}
 		values, err := r.cfg.Store.Adapters.Decode(sys.Scope(), stored)

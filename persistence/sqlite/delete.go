@@ -28,7 +28,7 @@ const (
 		(SELECT seq, length(payload) AS size FROM event WHERE head = ? AND seq <= ? ORDER BY seq LIMIT ?)) WHERE earlier < ?`
 )
 
-// DeleteTo implements [persistence.EventWriter]. A large deletion removes its rows in several short
+// DeleteTo implements [persistence.Journal]. A large deletion removes its rows in several short
 // transactions; if the call is interrupted, the store removes the rest in the background. A
 // recovery sees the deletion at once, but projections can read the events until their rows are
 // removed.

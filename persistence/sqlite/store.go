@@ -200,7 +200,7 @@ func (s *Store) begin(ctx context.Context) error {
 	return nil
 }
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	claim := s.releaser.Begin(id, epoch)
 	var unpurged bool
@@ -220,7 +220,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	return claim.Highest, nil
 }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	write, size, err := appending(id, epoch, events)
 	if err == nil {

@@ -10,6 +10,7 @@
 // stored nothing. [Superseded] identifies deletions of outdated durable states, which lose no
 // information. [SkipsDeleted] lets a store omit deleted sagas from a list of ids. A store that is a
 // [StatsProvider] appears in its node's metrics. [ReadText] reads a file with a password or a key.
+// [IDMax] and the other limits specify what a store must be able to hold.
 //
 // # Guarantees
 //

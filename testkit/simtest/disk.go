@@ -310,7 +310,7 @@ func (d *disk) decide(p *process, id string) {
 	}
 }
 
-// Claim implements [persistence.EventWriter].
+// Claim implements [persistence.Journal].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error) {
 	node, uid := s.p.node, s.p.uid
 	err = s.do(ctx, "claim "+id, id, nil, func() (err error) {
@@ -328,7 +328,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highes
 	return highest, nil
 }
 
-// Append implements [persistence.EventWriter].
+// Append implements [persistence.Journal].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	return s.do(ctx, "append "+id, id, s.d.diskRecorder.appending(s.p, id, events), s.appending(id, epoch, events))
 }
@@ -366,7 +366,7 @@ func (s *Store) appending(id string, epoch actor.Epoch, events []persistence.Eve
 	}
 }
 
-// DeleteTo implements [persistence.EventWriter].
+// DeleteTo implements [persistence.Journal].
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	return s.do(ctx, "delete "+id, id, nil, func() error {
 		return s.d.store.DeleteTo(context.WithoutCancel(ctx), id, epoch, seq)

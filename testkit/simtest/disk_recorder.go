@@ -81,12 +81,12 @@ func (s *diskRecorder) appending(p *process, id string, events []persistence.Eve
 // bookkeeping reports whether e is one of Troupe's internal records of command ids, positions or
 // reminder tokens. Reports omit these, to leave space for the application's events.
 func bookkeeping(e persistence.Event) bool {
-	return e.Name == persistence.HandledName && !slices.Contains(e.Tags, outbox.Tag)
+	return e.Name == journals.HandledName && !slices.Contains(e.Tags, outbox.Tag)
 }
 
 // decoded describes an event, or returns its name if p can't decode it.
 func decoded(p *process, e persistence.Event) string {
-	if e.Name == persistence.HandledName && slices.Contains(e.Tags, outbox.Tag) {
+	if e.Name == journals.HandledName && slices.Contains(e.Tags, outbox.Tag) {
 		if m, err := outbox.DecodeMessage(e.Payload); err == nil {
 			return describeMessage(p, m)
 		}

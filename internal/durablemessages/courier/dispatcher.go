@@ -239,7 +239,7 @@ func (d *dispatcher) stopIfReplaced(ctx *actor.Context, err error) {
 	if !errors.Is(err, persistence.ErrFenced) || d.stopped.Swap(true) {
 		return
 	}
-	persistence.Fenced(ctx.System()).Add(1)
+	component.Fenced(ctx.System()).Add(1)
 	ctx.System().Publish(component.Refusal{Err: err})
 	ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Err(err).Msg("replaced by another courier, stopping")
 	ctx.Stop(ctx.Parent())

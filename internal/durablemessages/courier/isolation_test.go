@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -34,7 +35,7 @@ func TestAnEffectWithInvalidDataReturnsTheMessageIfThatLosesNothing(t *testing.T
 		"an empty id":              stores.Send(box.To("", say{})),
 		"an empty id in a refusal": wordEffects.Refuse(errors.New("no")).Send(box.To("", say{})),
 		"a deletion":               wordEffects.Delete().Send(box.To("a\x00", say{})),
-		"too many events":          wordEffects.Persist(make([]words, persistence.AppendMax+1)...),
+		"too many events":          wordEffects.Persist(make([]words, journals.AppendMax+1)...),
 		"a large event":            wordEffects.Persist(words{[]string{strings.Repeat("x", persistence.PayloadMax+1)}}),
 		"a large message":          stores.Send(box.To("id", say{Word: strings.Repeat("x", outbox.SizeMax+1)})),
 		"an empty tag":             stores.Tag(""),

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -88,7 +89,7 @@ func (l *ledger) findStart(ctx context.Context) (outbox.Offset, error) {
 	journal, id := l.cfg.Journal, outbox.StartID(l.cfg.Senders)
 	highest, err := journal.HighestSeq(ctx, id)
 	if err == nil && highest == 0 {
-		err = journal.Append(ctx, id, actor.Epoch{}, []persistence.Event{{Seq: 1, Name: persistence.HandledName, Time: l.sys.Clock().Now()}})
+		err = journal.Append(ctx, id, actor.Epoch{}, []persistence.Event{{Seq: 1, Name: journals.HandledName, Time: l.sys.Clock().Now()}})
 	}
 	if err != nil && !errors.Is(err, persistence.ErrConflict) {
 		return outbox.Offset{}, err

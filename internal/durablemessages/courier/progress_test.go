@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/repair"
@@ -28,7 +29,7 @@ func TestTheProgressOfAnotherJournalProvesNoDelivery(t *testing.T) {
 		head, err := store.ReadHead(c.t.Context(), id)
 		require.NoError(c.t, err)
 		foreign := outbox.Progress{Start: outbox.Offset{Commit: 1 << 30}, Done: outbox.Offset{Commit: 1 << 31}}
-		event := persistence.Event{Seq: head.Highest + 1, Name: persistence.HandledName, Payload: foreign.Append(nil)}
+		event := persistence.Event{Seq: head.Highest + 1, Name: journals.HandledName, Payload: foreign.Append(nil)}
 		require.NoError(c.t, store.Append(c.t.Context(), id, head.Fence, []persistence.Event{event}))
 
 		courier.SearchStranded(c.System())

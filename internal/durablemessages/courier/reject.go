@@ -113,7 +113,7 @@ func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided 
 			if err != nil { // a damaged event may be the decision
 				return decided, err
 			}
-			if e.Name == persistence.HandledName {
+			if e.Name == journals.HandledName {
 				record, _ := journals.DecodeRecord(e.Payload) // a malformed record counts as far as it is readable
 				decided = decided.Max(a.decidedIn(record))
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -132,7 +133,7 @@ func TestAStoredRejectionStaysReadable(t *testing.T) {
 	const throughOffset300 = "\xac\x02\x00" + "\x00\x00\x00\x06" + "\x00\x00\x00\x00\x05state\x08receiver" + "\x00\x00\x00\x00\x00\x00\x00"
 	converseOnce(t, func(c *conversation) {
 		require.NoError(c.t, c.Backend().Store.Append(c.t.Context(), "troupe.outbox/log/rejected", actor.Epoch{},
-			[]persistence.Event{{Seq: 1, Name: persistence.HandledName, Payload: []byte(throughOffset300)}}))
+			[]persistence.Event{{Seq: 1, Name: journals.HandledName, Payload: []byte(throughOffset300)}}))
 		c.Restart()
 		c.send("log", "state", "receiver", true, "a")
 		c.pass(time.Second)

@@ -76,7 +76,7 @@ func (s store) appendInParts(ctx context.Context, id string, last uint64, payloa
 func (s store) events(last uint64, payloads [][]byte) []persistence.Event {
 	events, now := make([]persistence.Event, len(payloads)), s.sys.Clock().Now()
 	for i, payload := range payloads {
-		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: payload}
+		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: journals.HandledName, Time: now, Payload: payload}
 	}
 	return events
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -215,7 +216,7 @@ func (s store) findPending(ctx context.Context) (string, error) {
 		}
 	}
 	for e, err := range s.cfg.Reader.Events(ctx, persistence.Filter{Kind: s.cfg.Senders, Tag: outbox.Tag}, persistence.Offset(l.progress.Done)) {
-		if err != nil || e.Name == persistence.HandledName {
+		if err != nil || e.Name == journals.HandledName {
 			return fmt.Sprintf("the oldest is event %d of %s, from %s", e.Seq, e.PersistenceID, e.Time.UTC().Format(time.RFC3339)), err
 		}
 	}

@@ -9,23 +9,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/testing/short"
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
 func TestAReplacedCourierSendsNothingThatItReadsAfterwards(t *testing.T) {
 	converse(t, func(c *conversation, from, to string) {
 		c.pass(time.Second)
-		fenced := persistence.Fenced(c.System()).Load()
+		fenced := component.Fenced(c.System()).Load()
 		_, err := c.Backend().Store.Claim(c.t.Context(), outbox.ProgressID(from), actor.Epoch{Cluster: 1 << 62})
 		require.NoError(c.t, err)
 
 		c.send(from, to, "receiver", false, "a")
 		c.pass(time.Second)
 		require.Empty(c.t, c.wordsOf(to, "receiver"))
-		require.Greater(c.t, persistence.Fenced(c.System()).Load(), fenced)
+		require.Greater(c.t, component.Fenced(c.System()).Load(), fenced)
 	})
 }
 

@@ -4,7 +4,7 @@
 //
 // # Stored formats
 //
-// All records are journal events named persistence.HandledName, which recoveries and projections of
+// All records are journal events named journals.HandledName, which recoveries and projections of
 // every release skip.
 //
 //	persistence id                    events

@@ -19,7 +19,7 @@ func AppendExtent(record []byte, following int) []byte {
 }
 
 // Following returns the number that [AppendExtent] has stored in record, or 0 if there is none.
-// record and tags belong to an event named persistence.HandledName.
+// record and tags belong to an event named journals.HandledName.
 func Following(tags []string, record []byte) uint64 {
 	r := wire.NewReader(record)
 	r.Bytes()   // skip the key of the stored outcome

@@ -37,7 +37,7 @@ type Description struct {
 }
 
 // Describe returns the readable form of the durable message in an event named
-// persistence.HandledName. It returns false if the event holds no decodable message. If scope has
+// journals.HandledName. It returns false if the event holds no decodable message. If scope has
 // no registry, the command's content is omitted.
 func Describe(scope codec.Scope, tags []string, payload []byte) (Description, bool) {
 	if !slices.Contains(tags, Tag) {

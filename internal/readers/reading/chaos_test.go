@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
@@ -151,7 +152,7 @@ func (o *observers) note(a simtest.Appended) {
 		switch e.Name {
 		case persistence.DeletedName:
 			total = 0
-		case persistence.HandledName:
+		case journals.HandledName:
 		default:
 			total++
 		}
@@ -218,7 +219,7 @@ func (o *observers) follow(n *troupe.Node, s *service, id string) {
 // nextEvent returns the number of the first event or deletion after seq, or 0 if there is none.
 func (o *observers) nextEvent(id string, seq uint64) uint64 {
 	for ; seq < uint64(len(o.names[id])); seq++ {
-		if o.names[id][seq] != persistence.HandledName {
+		if o.names[id][seq] != journals.HandledName {
 			return seq + 1
 		}
 	}

@@ -28,7 +28,7 @@ const (
 type client struct {
 	// These embedded interfaces are nil, and only complete the method sets. Their write methods are
 	// never called.
-	persistence.EventWriter
+	persistence.Journal
 	persistence.SnapshotStore
 
 	sys       *actor.System

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -147,7 +148,7 @@ func (p *Projector) lastEventUpTo(ctx context.Context, e persistence.Event, seq 
 				return seq, nil
 			case err != nil:
 				return 0, err
-			case stored.Name != persistence.HandledName:
+			case stored.Name != journals.HandledName:
 				last = stored.Seq
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -119,7 +120,7 @@ func TestASnapshotAtARecordSuppliesTheStateOfTheEventBefore(t *testing.T) {
 	s.run(t, func(t *testing.T) {
 		p.do(t, projection.Pause{})
 		replace(t, s, 0, "poison", "x", "x")
-		records := []persistence.Event{{Seq: 4, Name: persistence.HandledName}, {Seq: 5, Name: persistence.HandledName}}
+		records := []persistence.Event{{Seq: 4, Name: journals.HandledName}, {Seq: 5, Name: journals.HandledName}}
 		require.NoError(t, journal.Append(t.Context(), "tally/a", actor.Epoch{}, records))
 		scope := s.node.System().Scope()
 		name, payload, err := scope.Registry.Encode(scope, nil, tally{Total: 3})

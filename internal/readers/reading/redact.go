@@ -61,7 +61,7 @@ var errUnconvertible = errors.New("this release can't convert the stored value t
 // The caller must still apply the methods of its parts. ok is false after an error, and
 // for Troupe's internal records that have no Go type.
 func (k Redactor) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool, err error) {
-	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != persistence.HandledName && !journals.IsSystemEvent(e.Name, nil)
+	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != journals.HandledName && !journals.IsSystemEvent(e.Name, nil)
 	// If the state has interfaces, only the converted value tells whether there is an Inspect method.
 	if isState && (k.Hides() || inspection.HasInterface(k.State)) {
 		states, err := k.Adapters.Decode(scope, e)

@@ -14,6 +14,6 @@
 //   - A record is deleted once its erasure and all earlier erasures are complete.
 //
 // The records for one entity type are the events of the persistence id "troupe.erasures/" + the
-// type's name. Their event name is persistence.HandledName, which the projections of every release
+// type's name. Their event name is journals.HandledName, which the projections of every release
 // skip.
 package erasures

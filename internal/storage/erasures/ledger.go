@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/storage/appends"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
@@ -100,7 +101,7 @@ func (l *Ledger) append(ctx context.Context, records [][]byte) error {
 			return err
 		}
 		for i := range events {
-			events[i] = persistence.Event{Seq: highest + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: records[i]}
+			events[i] = persistence.Event{Seq: highest + uint64(i) + 1, Name: journals.HandledName, Time: now, Payload: records[i]}
 		}
 		if err = l.kind.Journal.Append(ctx, l.id, actor.Epoch{}, events); !errors.Is(err, persistence.ErrConflict) || ctx.Err() != nil {
 			return err

@@ -30,5 +30,5 @@
 //
 // The records of a journal are the newest event of the persistence id "troupe.holds/" + the system's
 // name, followed by "/second" in a journal that isn't the writer's main store. The event's name is
-// persistence.HandledName, which the projections of every release skip.
+// journals.HandledName, which the projections of every release skip.
 package holds

@@ -150,7 +150,7 @@ func (s recordStore) tryChange(ctx context.Context, edit func([]record) []record
 	if slices.Equal(before, after) {
 		return nil
 	}
-	event := persistence.Event{Seq: highest + 1, Name: persistence.HandledName, Time: s.sys.Clock().Now(), Payload: after}
+	event := persistence.Event{Seq: highest + 1, Name: journals.HandledName, Time: s.sys.Clock().Now(), Payload: after}
 	if err := s.journal.Append(ctx, s.id(), actor.Epoch{}, []persistence.Event{event}); err != nil || highest == 0 {
 		return err
 	}

@@ -21,7 +21,13 @@ const (
 	snapshotWithRecords = "troupe.persistence.Remembering.v1"
 )
 
-// Record is an entity's bookkeeping record, stored in an event named persistence.HandledName or in
+// HandledName is the name of Troupe's bookkeeping events. They record a command's id and replies, its
+// position in a feed, its changes to reminders, or a durable message. They are stored in the same
+// append as the command's own events, normally before them. persistence.Adapters.Decode returns no
+// values for them.
+const HandledName = "troupe.persistence.Handled.v1"
+
+// Record is an entity's bookkeeping record, stored in an event named HandledName or in
 // a snapshot. It normally holds the id of a command that produced events, and the wire name and
 // payload of each reply. Other kinds of record reuse this encoding, so that older releases can
 // parse and skip them.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
@@ -53,7 +54,7 @@ func TestAnEntityIsShownWithItsPast(t *testing.T) {
 	find("trip 42")
 	b.sees(soon, "Runs on 10.0.0.2:2551", `"Metres": 3500`, "no-driver", "no exchange rate", "trip.Requested.v1")
 	require.NotContains(t, b.text(), "open sesame")
-	require.NotContains(t, b.text(), persistence.HandledName)
+	require.NotContains(t, b.text(), journals.HandledName)
 	b.picture("entity-latest")
 	b.run(press(".history li:nth-child(3) button"))
 	b.sees(soon, "State after event", "\"Metres\": 2400,\n")

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // An encoded page consists of its number of events, its tickets, and a big-endian CRC-32 of those
@@ -62,10 +63,10 @@ type decoder struct {
 func (d *decoder) ticket(p Page) (t Ticket) {
 	position := d.number(0, uint64(p.Events-1))
 	t.At = p.offset(int(position))
-	t.ID = string(d.take(int(d.number(1, persistence.IDMax))))
+	t.ID = string(d.take(int(d.number(1, storekit.IDMax))))
 	t.First = d.number(1, persistence.SeqMax)
 	t.Count = int(d.number(1, uint64(p.Events)-position))
-	t.Bytes = int(d.number(0, persistence.AppendBytesMax))
+	t.Bytes = int(d.number(0, storekit.AppendBytesMax))
 	latest, length := binary.Varint(d.rest)
 	t.Latest = latest
 	d.take(length)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // openWriter returns a writer that has joined at the time 1000 for the given requests, and its first page.
@@ -78,10 +79,10 @@ func TestABusyLogCollectsTicketsUntilItsNextTick(t *testing.T) {
 }
 
 func TestAPageIsBounded(t *testing.T) {
-	for _, idBytes := range []int{1, persistence.IDMax} {
+	for _, idBytes := range []int{1, storekit.IDMax} {
 		largest := tickets.Ticket{
-			ID: strings.Repeat("x", idBytes), First: persistence.SeqMax - persistence.AppendMax, Count: persistence.AppendMax,
-			Bytes: persistence.AppendBytesMax, Latest: time.Time{}.Unix(),
+			ID: strings.Repeat("x", idBytes), First: persistence.SeqMax - storekit.AppendMax, Count: storekit.AppendMax,
+			Bytes: storekit.AppendBytesMax, Latest: time.Time{}.Unix(),
 		}
 		requests := make([]tickets.Ticket, 2000)
 		for i := range requests {
