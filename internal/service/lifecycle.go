@@ -188,4 +188,5 @@ func (f MustFailure) Error() string {
 	return fmt.Sprintf("%v (troupe.Must works only in setup and in tasks of OnUp; elsewhere, check the error)", f.Cause)
 }
 
+// Unwrap returns the error that was passed to MustSucceed.
 func (f MustFailure) Unwrap() error { return f.Cause }

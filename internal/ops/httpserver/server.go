@@ -186,6 +186,7 @@ func (s *Server) Close() {
 // can't be bound. A caller that knows where the address came from can then name that source.
 type ListenError struct{ Cause error }
 
+// Error returns the message of the cause.
 func (e ListenError) Error() string { return e.Cause.Error() }
 
 // Unwrap returns the cause.
