@@ -328,7 +328,7 @@ func (r Ref[M]) EncodeMsgpack(enc *msgpack.Encoder) error {
 	return enc.EncodeBytes(r.p.appendTo(nil))
 }
 
-// Wide implements codec.Widener: in a field of type any a ref arrives as a PID.
+// Wide is called by package codec: in a field of type any a ref arrives as a PID.
 func (r Ref[M]) Wide() any { return r.PID() }
 
 // DecodeMsgpack reads what EncodeMsgpack wrote, as a ref of the system that

@@ -169,7 +169,7 @@ func (w *packWriter) typed(reg *Registry, v reflect.Value) error {
 	}
 	if !reg.knows(typ) {
 		if v.CanInterface() {
-			if narrow, ok := v.Interface().(Widener); ok {
+			if narrow, ok := v.Interface().(widener); ok {
 				if wide := reflect.ValueOf(narrow.Wide()); wide.IsValid() && reg.knows(wide.Type()) {
 					return w.typed(reg, wide)
 				}
@@ -200,10 +200,10 @@ func (r *Registry) knows(typ reflect.Type) bool {
 	return ok
 }
 
-// Widener is implemented by generic types such as actor.Ref[M] that have a non-generic equivalent.
+// widener is implemented by generic types such as actor.Ref[M] that have a non-generic equivalent.
 // When such a value is in a field of type any, the encoding can't record its type argument. So the
 // result of Wide is sent instead, and the receiver decodes that.
-type Widener interface {
+type widener interface {
 	// Wide returns a value of a registered type in place of this one.
 	Wide() any
 }

@@ -34,9 +34,9 @@ func (s *Scope) own(input []byte) []byte {
 // MessagePack decoder doesn't: it calls [Scope.own] for each field that decodes itself.
 func (t *Type) mayKeepInput() bool {
 	switch t.id {
-	case IDBasic, IDMsgpack, IDRaw:
+	case wire.EncodingBasic, wire.EncodingMsgpack, wire.EncodingRaw:
 		return false
-	case IDWire:
+	case wire.EncodingWire:
 		return !t.goType.Implements(reflect.TypeFor[wire.Borrower]())
 	}
 	return true

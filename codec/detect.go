@@ -62,7 +62,7 @@ func detecting(p *plan, own *pair) func(*packReader, reflect.Value) error {
 	switch {
 	case old == own.format:
 		return dec
-	case old == &msgpackFormat && p.typ.Implements(reflect.TypeFor[Widener]()):
+	case old == &msgpackFormat && p.typ.Implements(reflect.TypeFor[widener]()):
 		return dec // a ref, whose two pairs of methods write the same bytes
 	}
 	if !byKind || isBytes(p.typ) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Dialect is a registration option that selects the version of the built-in encodings for a type:
@@ -90,17 +92,17 @@ func chooseDialects(reg *Registry, t *Type) error {
 		dec := t.dec
 		t.dec, t.newDecoder = func(s Scope, body []byte) (any, error) { return dec(s.WithDialect(DialectCurrent), body) }, nil
 		return nil
-	case t.id == IDWire || old.by != nil:
+	case t.id == wire.EncodingWire || old.by != nil:
 		return nil // these encodings are the same in both dialects
 	}
 	// An error means that the type has changed since release 0.1; its old fields are still read.
 	_ = chooseLegacy(reg, &old)
 	switch {
-	case old.id == IDBinary && t.id != IDBinary:
+	case old.id == wire.EncodingBinary && t.id != wire.EncodingBinary:
 		t.legacy = owning(reproducing(&old))
 	case old.id != 0 && old.id != t.id:
 		t.legacy = owning(old.dec)
-	case t.id == IDMsgpack:
+	case t.id == wire.EncodingMsgpack:
 		t.legacy = legacyDecoder(reg, t.goType)
 	}
 	return nil
@@ -176,7 +178,7 @@ func chooseLegacyMsgpack(reg *Registry, t *Type) error {
 	if err := checkLegacy(typ, "msgpack"); err != nil {
 		return err
 	}
-	t.how, t.id, t.dec = "msgpack", IDMsgpack, legacyDecoder(reg, typ)
+	t.how, t.id, t.dec = "msgpack", wire.EncodingMsgpack, legacyDecoder(reg, typ)
 	t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
 		v := reflect.ValueOf(msg)
 		switch {

@@ -73,7 +73,7 @@
 // string, []byte, time.Time, []any for slices and arrays, or map[string]any for maps with string
 // keys. Maps with boolean or numeric keys keep their key type. A value of a registered type, such
 // as a struct or a ref, keeps its type, and its sender needs that type's permissions. A typed
-// actor.Ref arrives as an actor.PID (see [Widener]). Anything else, errors included, fails with an
+// actor.Ref arrives as an actor.PID. Anything else, errors included, fails with an
 // [UnregisteredError] when it is sent. A nil slice or map arrives as nil.
 package codec
 

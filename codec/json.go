@@ -8,6 +8,8 @@ import (
 	"io"
 	"reflect"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // JSON is a [Serializer] that encodes like package encoding/json. Messages are larger and
@@ -21,8 +23,8 @@ import (
 // receiver holds that text, outside any struct with a lock. Text that the method computes isn't checked.
 type JSON struct{}
 
-// ID returns [IDJSON].
-func (JSON) ID() uint32 { return IDJSON }
+// ID returns the number of the encoding, 6.
+func (JSON) ID() uint32 { return wire.EncodingJSON }
 
 // String returns "json".
 func (JSON) String() string { return "json" }

@@ -238,7 +238,7 @@ func (t *Type) checkValue(msg any) error {
 }
 
 func chooseWire(t *Type) {
-	t.how, t.id = "wire", IDWire
+	t.how, t.id = "wire", wire.EncodingWire
 	t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
 		if err := t.checkValue(msg); err != nil {
 			return b, err
@@ -311,7 +311,7 @@ func (t *Type) exclusiveDecoder() func(Scope, []byte) (any, error) {
 }
 
 func chooseBinary(t *Type) {
-	t.how, t.id = "binary", IDBinary
+	t.how, t.id = "binary", wire.EncodingBinary
 	t.enc = func(_ Scope, b []byte, msg any) ([]byte, error) {
 		if err := t.checkValue(msg); err != nil {
 			return b, err

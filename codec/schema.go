@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Field is a field of an encoded message, as listed in a schema.
@@ -37,7 +39,7 @@ func (r *Registry) Schema() string {
 	var b strings.Builder
 	b.WriteString(schemaHead + "\n")
 	for _, t := range r.types() {
-		if t.id == IDBasic {
+		if t.id == wire.EncodingBasic {
 			continue
 		}
 		b.WriteString("\n" + t.name + " " + t.how)
@@ -73,9 +75,9 @@ func (t *Type) Fields() []Field {
 	}
 	legacy := t.dialect == DialectLegacy
 	switch t.id {
-	case IDMsgpack:
+	case wire.EncodingMsgpack:
 		return describe(t.goType, "msgpack", msgpackPair, legacy)
-	case IDJSON:
+	case wire.EncodingJSON:
 		return describe(t.goType, "json", jsonPair, legacy)
 	}
 	return nil

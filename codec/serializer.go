@@ -4,19 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// The ids of built-in encodings. Numbers below 1000 are reserved for them. An id identifies
-// a format, not an implementation.
-const (
-	IDWire     uint32 = 1 // the type's AppendWire and DecodeWire methods
-	IDBinary   uint32 = 2 // encoding.BinaryAppender and encoding.BinaryUnmarshaler
-	IDMsgpack  uint32 = 3
-	IDBasic    uint32 = 4 // the built-in encoding of basic types such as string and int
-	IDProtobuf uint32 = 5 // Protocol Buffers, by codec/protobuf or another implementation
-	IDJSON     uint32 = 6
-	IDRaw      uint32 = 7
-)
+// IDProtobuf is the id of the encoding Protocol Buffers, in codec/protobuf or in another [Serializer].
+// An id identifies a format, not an implementation. Numbers below 1000 are reserved for Troupe.
+const IDProtobuf uint32 = 5
 
 // idReserved is the first id that users may choose.
 const idReserved = 1000
@@ -163,8 +157,8 @@ func chooseSerializer(reg *Registry, t *Type, chosen, s Serializer) error {
 // exactly the value's bytes.
 type Raw struct{}
 
-// ID returns [IDRaw].
-func (Raw) ID() uint32 { return IDRaw }
+// ID returns the number of the encoding, 7.
+func (Raw) ID() uint32 { return wire.EncodingRaw }
 
 // String returns "raw".
 func (Raw) String() string { return "raw" }

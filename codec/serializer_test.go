@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // shout is a custom format that turns text into upper case.
@@ -221,7 +223,7 @@ func TestExtremeValuesOfSimpleTypesSurviveARoundTrip(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, id, typ.EncodingID())
 	}
-	require.Equal(t, []uint32{1, 2, 3, 4, 5, 6, 7}, []uint32{IDWire, IDBinary, IDMsgpack, IDBasic, IDProtobuf, IDJSON, IDRaw}, "ids never change")
+	require.Equal(t, []uint32{1, 2, 3, 4, 5, 6, 7}, []uint32{wire.EncodingWire, wire.EncodingBinary, wire.EncodingMsgpack, wire.EncodingBasic, IDProtobuf, wire.EncodingJSON, wire.EncodingRaw}, "ids never change")
 }
 
 type pill struct{ A int }

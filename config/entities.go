@@ -2,14 +2,10 @@ package config
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -55,22 +51,6 @@ func (c *Config) fillEntities(config any, name string, remember *sharding.Entity
 		general.PassivateAfter, general.EntitiesMax, general.Passivation = 0, 0, nil
 	}
 	fill(own, reflect.ValueOf(general))
-}
-
-// CheckEntityTypes returns an error for each section of c.EntityTypes whose entity type hasn't been
-// started on sys. This detects misspelt type names. Call it after the last [sharding.Start].
-func CheckEntityTypes(sys *actor.System, c Config) error {
-	var started []string
-	for _, region := range sharding.Regions(sys) {
-		started = append(started, region.Name())
-	}
-	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
-		if !slices.Contains(started, name) {
-			errs = append(errs, fmt.Errorf("%s.%s: no such type of entities has been started; this node has [%s]", entityTypesKey, name, strings.Join(started, ", ")))
-		}
-	}
-	return errors.Join(errs...)
 }
 
 func isPassivation(field string) bool {

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/internal/testing/testca"
@@ -19,7 +17,6 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember"
-	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
 func loaded(t *testing.T, content string) (c Config) {
@@ -272,18 +269,4 @@ sharding: {shards: 64, bufferMax: 7, passivateAfter: 5m, entitiesMax: 100, passi
 	require.NoError(t, Or(remembered("lamp"), c.Sharding).Validate())
 	require.NoError(t, Entities(remembered("lamp"), c).Validate())
 	require.Equal(t, time.Minute, Entities(remembered("fan"), c).PassivateAfter, "what is said about the type itself isn't dropped")
-
-	quiet := zerolog.Nop()
-	sys, err := actor.NewSystem("shop", actor.Config{Logger: &quiet})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-	c.Cluster.Listen, c.Cluster.Remote.Transport = "shop:1", memnet.New().Node("shop:1")
-	c.Cluster.Membership.ListenFor = -1
-	node, err := cluster.Start(t.Context(), sys, c.Cluster)
-	require.NoError(t, err)
-	for _, name := range []string{"order", "lamp"} {
-		_, err = sharding.Start(node, Entities(entities{Name: name, ProxyOnly: true}, c))
-		require.NoError(t, err)
-	}
-	require.Regexp(t, `^entityTypes.fan: no such type[^\n]*$`, CheckEntityTypes(sys, c))
 }

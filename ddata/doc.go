@@ -9,7 +9,7 @@
 // the methods [Key.Get], [Key.Update], [Key.Changes] and [Key.Subscribe]. Each read or write
 // specifies a [Level], the number of nodes that must answer it.
 //
-// [Running], [Data.Page], [Data.Value] and [Data.Stats] are for inspection. An [Entity] keeps a
+// [Data.Page], [Data.Value] and [Data.Stats] are for inspection. An [Entity] keeps a
 // CRDT as the state of an event-sourced entity that has replicas in several places.
 //
 // # Choosing a type

@@ -1,14 +1,6 @@
 package ddata
 
-import (
-	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/ddata/internal/core"
-	"github.com/troupe-go/troupe/internal/actors/component"
-)
-
-// Running returns every [Data] that was started on sys, sorted by name. The instance that package
-// receptionist starts is named "receptionist".
-func Running(sys *actor.System) []*Data { return component.All[*Data](sys) }
+import "github.com/troupe-go/troupe/ddata/internal/core"
 
 // Name returns the data's name, see [Config.Name].
 func (d *Data) Name() string { return d.cfg.name() }

@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
 func TestPagesHaveEachKeyOnce(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		n := start(t, w, "a:1")[0]
-		require.Equal(t, []*ddata.Data{n.data}, ddata.Running(n.System()))
+		require.Equal(t, []*ddata.Data{n.data}, component.All[*ddata.Data](n.System()))
 		require.Equal(t, "data", n.data.Name())
 		require.Equal(t, 1, n.data.Replicas())
 		for _, name := range []string{"ink", "pen", "pen/1", "pen/2", "pen/3", "penny", "q"} {

@@ -125,9 +125,6 @@ func (f *Feed) run(up *actor.Latch, background []func()) {
 	f.left.Open()
 }
 
-// Running returns the feeds that run on a system, sorted by name.
-func Running(sys *actor.System) []*Feed { return component.All[*Feed](sys) }
-
 // Stop processes the already fetched records for up to [Config].DrainTimeout, commits, and leaves
 // the consumer group. It returns an error if the commit fails or ctx is done first. Even then no
 // record is lost: each partition's next owner merely reads some records again.

@@ -449,7 +449,7 @@ func TestStopCommitsOrSaysWhyNot(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.NoError(t, n.feed.Stop(t.Context()))
 		require.Zero(t, w.topic.Lag("g"))
-		require.Empty(t, feed.Running(n.System()))
+		require.Empty(t, component.All[*feed.Feed](n.System()))
 
 		w.read(n, "g")
 		w.append(0, "a", "2")
@@ -488,7 +488,7 @@ func TestReadingBeginsWhenTheNodeIsUpAndSurvivesItsSource(t *testing.T) {
 		w.awaitHealth(n)
 
 		require.NoError(t, w.nodes[1].Down(n.Self().Addr))
-		w.Until("the feed has ended with its node", time.Minute, func() bool { return len(feed.Running(n.System())) == 0 })
+		w.Until("the feed has ended with its node", time.Minute, func() bool { return len(component.All[*feed.Feed](n.System())) == 0 })
 		require.NoError(t, n.feed.Stop(t.Context()))
 	})
 }

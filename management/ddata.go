@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
@@ -22,7 +23,7 @@ type dataHandler struct {
 // list responds with the instances of distributed data that run on this node.
 func (h dataHandler) list(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.DataList{Data: []adminapi.Data{}}
-	for _, d := range ddata.Running(h.sys) {
+	for _, d := range component.All[*ddata.Data](h.sys) {
 		body.Data = append(body.Data, dataOf(d))
 	}
 	writeJSON(w, http.StatusOK, body)
@@ -33,7 +34,7 @@ func (h dataHandler) list(w http.ResponseWriter, _ *http.Request) {
 // value, which requires Config.Values.
 func (h dataHandler) get(w http.ResponseWriter, r *http.Request) {
 	name, key, one := strings.Cut(pathRest(r), "/")
-	for _, d := range ddata.Running(h.sys) {
+	for _, d := range component.All[*ddata.Data](h.sys) {
 		switch {
 		case d.Name() != name:
 		case one:

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
@@ -58,7 +59,7 @@ func namesOf(events []adminapi.StoredEvent) (names []string) {
 
 func activated(nodes []*node) (sum uint64) {
 	for _, n := range nodes {
-		for _, region := range sharding.Regions(n.sys) {
+		for _, region := range component.All[sharding.Region](n.sys) {
 			sum += region.Stats().Activated + region.Stats().ShardsStarted
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -79,7 +80,7 @@ func actorAt(sys *actor.System, path string) actor.PID {
 
 // regionNamed returns the region of the entity type name, or nil if sys hasn't started that type.
 func regionNamed(sys *actor.System, name string) sharding.Region {
-	for _, region := range sharding.Regions(sys) {
+	for _, region := range component.All[sharding.Region](sys) {
 		if region.Name() == name {
 			return region
 		}

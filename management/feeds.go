@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
@@ -37,7 +38,7 @@ func (h feedsHandler) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body := adminapi.Feeds{Feeds: []adminapi.Feed{}, Unasked: []adminapi.NodeError{}}
-	for _, f := range feed.Running(h.cl.System()) {
+	for _, f := range component.All[*feed.Feed](h.cl.System()) {
 		body.Feeds = append(body.Feeds, h.describe(f.Stats()))
 	}
 	writeJSON(w, http.StatusOK, body)
@@ -103,7 +104,7 @@ func (h feedsHandler) change(w http.ResponseWriter, r *http.Request) {
 		h.peers.forward(w, r, node, feedsPath+"/"+url.PathEscape(name))
 		return
 	}
-	running := feed.Running(h.cl.System())
+	running := component.All[*feed.Feed](h.cl.System())
 	i := slices.IndexFunc(running, func(f *feed.Feed) bool { return f.Stats().Name == name })
 	if i < 0 {
 		writeError(w, r, http.StatusNotFound, "no feed ["+name+"] runs on "+h.cl.Self().Addr)

@@ -16,8 +16,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/management/internal/sched"
-	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -134,7 +134,7 @@ func (h messagesHandler) publish(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := sched.WithTimeout(r.Context(), h.sys, receptionistTimeout)
 	defer cancel()
-	heard, err := pubsub.PublishTo(ctx, h.sys, pathRest(r), msg)
+	heard, err := directory.PublishTo(ctx, h.sys, pathRest(r), msg)
 	switch {
 	case err != nil:
 		writeError(w, r, http.StatusGatewayTimeout, err.Error())

@@ -225,7 +225,7 @@ func (m *metrics) ofOwners(cl *cluster.Cluster) {
 }
 
 func (m *metrics) ofSharding(sys *actor.System) {
-	regions := sharding.Regions(sys)
+	regions := component.All[sharding.Region](sys)
 	stats := make([]sharding.Stats, len(regions))
 	for i, r := range regions {
 		stats[i] = r.Stats()
@@ -310,7 +310,7 @@ func (m *metrics) ofProjections(sys *actor.System) {
 
 func (m *metrics) ofSagas(sys *actor.System) {
 	var started, completed, compensated, failed, inMemory, overdue, parked []Sample
-	for _, t := range saga.Types(sys) {
+	for _, t := range component.All[*saga.Type](sys) {
 		s, of := t.Stats(), []string{"saga", t.Name()}
 		started, completed = append(started, Sample{float64(s.Started), of}), append(completed, Sample{float64(s.Completed), of})
 		compensated, failed = append(compensated, Sample{float64(s.Compensated), of}), append(failed, Sample{float64(s.FailedAttempts), of})
@@ -363,7 +363,7 @@ func (m *metrics) ofLimits(sys *actor.System) {
 // ofFeeds adds the metrics of the feeds that run on this node.
 func (m *metrics) ofFeeds(sys *actor.System) {
 	var records, retries, down, lag, buffered, stopped []Sample
-	for _, f := range feed.Running(sys) {
+	for _, f := range component.All[*feed.Feed](sys) {
 		s := f.Stats()
 		of := []string{"feed", s.Name}
 		records = append(records, Sample{float64(s.Confirmed), append(of, "result", "confirmed")},
@@ -407,7 +407,7 @@ func (m *metrics) ofStreams(sys *actor.System) {
 
 func (m *metrics) ofData(sys *actor.System) {
 	var replicas, ready, keys, updates, gets, sent []Sample
-	for _, d := range ddata.Running(sys) {
+	for _, d := range component.All[*ddata.Data](sys) {
 		of := []string{"data", d.Name()}
 		replicas = append(replicas, Sample{float64(d.Replicas()), of})
 		ready = append(ready, Sample{sampleFlag(d.Ready()).Value, of})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -12,7 +13,7 @@ import (
 // shards for each holder, because a label for the shard would create too many series.
 func (m *metrics) ofBackups(sys *actor.System) {
 	var backedUp, without, held, lost []Sample
-	for _, region := range sharding.Regions(sys) {
+	for _, region := range component.All[sharding.Region](sys) {
 		if region.Config().Backups == 0 {
 			continue
 		}

@@ -38,7 +38,7 @@ func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 		body.MailboxMessages += t.Waiting
 	}
 	asks := askStatsOf(sys)
-	for _, region := range sharding.Regions(sys) {
+	for _, region := range component.All[sharding.Region](sys) {
 		s := region.Stats()
 		figures := typeFiguresOf(region.Name(), s, asks)
 		figures.BuiltIn = component.IsBuiltInEntityType(sys, region.Name())

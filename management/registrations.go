@@ -2,6 +2,7 @@ package management
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -10,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/management/internal/sched"
-	"github.com/troupe-go/troupe/pubsub"
 )
 
 const (
@@ -20,8 +21,22 @@ const (
 )
 
 // lister returns a page of receptionist registrations. It is implemented by receptionist.Services
-// and pubsub.Topics.
+// and listTopics.
 type lister func(ctx context.Context, sys *actor.System, after string, limit int) ([]receptionist.Registration, error)
+
+// listTopics is the lister of the topics that have subscribers. A key is the topic's name and the Go
+// type of its messages, separated by a space. Each topic's refs are the subscribers on this node, the
+// subscribed entities and singletons, and one actor for each other node that has subscribers.
+func listTopics(ctx context.Context, sys *actor.System, after string, limit int) (page []receptionist.Registration, err error) {
+	listed, err := directory.List(ctx, sys, directory.Topic, after, limit)
+	if err != nil {
+		return nil, fmt.Errorf("list the topics: %w", err)
+	}
+	for _, l := range listed {
+		page = append(page, receptionist.Registration(l))
+	}
+	return page, nil
+}
 
 type registrationsHandler struct{ cl *cluster.Cluster }
 
@@ -64,7 +79,7 @@ func (h registrationsHandler) services(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h registrationsHandler) topics(w http.ResponseWriter, r *http.Request) {
-	page, next, ok := h.page(w, r, pubsub.Topics)
+	page, next, ok := h.page(w, r, listTopics)
 	if !ok {
 		return
 	}

@@ -15,8 +15,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
@@ -51,7 +53,7 @@ func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body := adminapi.SagaTypes{Types: []adminapi.SagaType{}, Limits: h.limits(r.Context()), Unasked: []adminapi.NodeError{}}
-	for _, t := range saga.Types(h.cl.System()) {
+	for _, t := range component.All[*saga.Type](h.cl.System()) {
 		s := t.Stats()
 		b := adminapi.SagaType{
 			Name: t.Name(), Nodes: []string{h.cl.Self().Addr}, Parked: s.Parked, InMemory: s.InMemory, Overdue: s.Overdue,
@@ -71,7 +73,10 @@ func (h sagasHandler) limits(ctx context.Context) []adminapi.SagaLimit {
 	sys := h.cl.System()
 	ctx, cancel := sched.WithTimeout(ctx, sys, limitTimeout)
 	defer cancel()
-	limits := saga.Limits(sys)
+	var limits []*saga.Limit
+	for _, l := range permit.All(sys) {
+		limits = append(limits, (*saga.Limit)(l))
+	}
 	all := make([]adminapi.SagaLimit, len(limits))
 	sched.Each(sys, len(limits), func(i int) {
 		s, err := limits[i].Status(ctx)
@@ -177,7 +182,7 @@ func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 // has.
 func (h sagasHandler) serve(w http.ResponseWriter, r *http.Request, do func(ctx context.Context, t *saga.Type, id string) (any, error)) {
 	name, id, _ := strings.Cut(pathRest(r), "/")
-	types := saga.Types(h.cl.System())
+	types := component.All[*saga.Type](h.cl.System())
 	i := slices.IndexFunc(types, func(t *saga.Type) bool { return t.Name() == name })
 	if i < 0 {
 		h.forward(w, r, name)

@@ -32,10 +32,10 @@ func (h settingsHandler) get(w http.ResponseWriter, _ *http.Request) {
 	body.add("system", reflect.ValueOf(h.cl.System().Config()))
 	body.add("cluster", reflect.ValueOf(h.cl.Config()))
 	body.add("management", reflect.ValueOf(own))
-	for _, r := range sharding.Regions(h.cl.System()) {
+	for _, r := range component.All[sharding.Region](h.cl.System()) {
 		body.add("sharding."+r.Name(), reflect.ValueOf(r.Config()))
 	}
-	for _, c := range singleton.Configs(h.cl.System()) {
+	for _, c := range component.All[singleton.Config[any]](h.cl.System()) {
 		if !strings.HasPrefix(c.Name, "sharding-") { // shard coordinators follow the settings above
 			body.add("singletons."+c.Name, reflect.ValueOf(c))
 		}

@@ -32,7 +32,7 @@ type shardsHandler struct{ cl *cluster.Cluster }
 
 func (h shardsHandler) entityTypes(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.EntityTypes{EntityTypeKeys: []string{}}
-	for _, region := range sharding.Regions(h.cl.System()) {
+	for _, region := range component.All[sharding.Region](h.cl.System()) {
 		body.EntityTypeKeys = append(body.EntityTypeKeys, region.Name())
 	}
 	writeJSON(w, http.StatusOK, body)
@@ -52,7 +52,7 @@ func (h shardsHandler) localShards(w http.ResponseWriter, r *http.Request) {
 
 func (h shardsHandler) regions(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.Regions{Types: []adminapi.Region{}}
-	for _, region := range sharding.Regions(h.cl.System()) {
+	for _, region := range component.All[sharding.Region](h.cl.System()) {
 		s := region.Stats()
 		coordinator, registered := region.Coordinator()
 		body.Types = append(body.Types, adminapi.Region{

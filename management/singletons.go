@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/sched"
-	"github.com/troupe-go/troupe/singleton"
 )
 
 // instancesTimeout is how long a request waits for other nodes to report where the singletons run.
@@ -21,7 +21,7 @@ func (h singletonsHandler) list(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := sched.WithTimeout(r.Context(), h.sys, instancesTimeout)
 	defer cancel()
 	body := adminapi.Singletons{Singletons: []adminapi.Singleton{}}
-	for _, i := range singleton.Instances(ctx, h.sys) {
+	for _, i := range component.Singletons(ctx, h.sys) {
 		s := adminapi.Singleton{Name: i.Name, Role: i.Role, Node: i.Node.Addr}
 		if !i.Epoch.IsZero() {
 			s.Epoch = i.Epoch.String()

@@ -8,8 +8,7 @@
 // [Topic.SubscribeGroup] divide the messages among themselves. [Topic.Stream] subscribes code
 // outside actors, such as an HTTP handler.
 //
-// [Topic.Count] and [CountTopics] count subscribers and topics. [Topics] and [PublishTo] let
-// operators list topics and publish messages.
+// [Topic.Count] and [CountTopics] count subscribers and topics.
 //
 // To send to one actor by name, or to all actors with that name, register the actors under a
 // receptionist.ServiceKey and call its Send or SendToAll.

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/receptionist"
@@ -58,7 +59,7 @@ func TestPublishToIsRefusedForBothTopicsOrForNone(t *testing.T) {
 		local, heard := listener(t, nodes[0].System())
 		require.NoError(t, news.Subscribe(nodes[0].System(), local))
 		defer testkit.Must(pubsub.Topic[any](news).Stream(t.Context(), nodes[1].System(), pubsub.StreamConfig{})).Close()
-		_, err := pubsub.PublishTo(t.Context(), nodes[0].System(), string(news), longNews)
+		_, err := directory.PublishTo(t.Context(), nodes[0].System(), string(news), longNews)
 		requireTooLarge(t, err)
 		require.Zero(t, heard())
 

@@ -106,15 +106,6 @@ func publish(ctx context.Context, s *actor.System, key directory.Key, msg any, c
 	return d.Publish(ctx, key, carried.On(msg))
 }
 
-// checkPublication returns the error with which publish would refuse msg.
-func checkPublication(ctx context.Context, s *actor.System, key directory.Key, msg any) error {
-	d, err := directory.Open(s)
-	if err != nil {
-		return err
-	}
-	return d.CheckPublication(ctx, key, msg)
-}
-
 func subscribe(s *actor.System, key directory.Key, ref actor.PID) error {
 	if ref.IsZero() {
 		return actor.ErrNoRecipient

@@ -109,13 +109,13 @@ func TestTheMembersOfAGroupShareTheMessagesOfATopic(t *testing.T) {
 // receptionist, so the program can still choose one.
 func TestOperatorsListTopicsAndPublishWithoutStartingAReceptionist(t *testing.T) {
 	sys, ctx := testkit.New(t), t.Context()
-	topics := func(after string, limit int) []receptionist.Registration {
-		page, err := pubsub.Topics(ctx, sys, after, limit)
+	topics := func(after string, limit int) []directory.Listed {
+		page, err := directory.List(ctx, sys, directory.Topic, after, limit)
 		require.NoError(t, err)
 		return page
 	}
 	publish := func(topic string, msg any) bool {
-		heard, err := pubsub.PublishTo(ctx, sys, topic, msg)
+		heard, err := directory.PublishTo(ctx, sys, topic, msg)
 		require.NoError(t, err)
 		return heard
 	}
@@ -128,8 +128,8 @@ func TestOperatorsListTopicsAndPublishWithoutStartingAReceptionist(t *testing.T)
 	require.NoError(t, pubsub.Topic[any]("all").Subscribe(sys, testkit.Ref[any](p)))
 	require.NoError(t, receptionist.ServiceKey[string]("printers").Register(sys, testkit.Ref[string](p)))
 	refs := []actor.PID{p.PID()}
-	require.Equal(t, []receptionist.Registration{{Key: "all interface {}", Refs: refs}, {Key: "news string", Refs: refs}}, topics("", 10))
-	require.Equal(t, []receptionist.Registration{{Key: "news string", Refs: refs}}, topics("all interface {}", 1))
+	require.Equal(t, []directory.Listed{{Key: "all interface {}", Refs: refs}, {Key: "news string", Refs: refs}}, topics("", 10))
+	require.Equal(t, []directory.Listed{{Key: "news string", Refs: refs}}, topics("all interface {}", 1))
 	require.True(t, publish("news", "hello"))
 	require.True(t, publish("all", 1))
 	require.False(t, publish("news", 1), "the topic is for another type")

@@ -12,6 +12,7 @@ import (
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/pubsub"
@@ -37,7 +38,7 @@ func TestLeftoverKeysAreIgnored(t *testing.T) {
 		old.System().RefAt("a:1", replicatorPath).Tell(registration{key.Encode(), old.System().RefOf(printer.PID().Location()), true})
 		time.Sleep(10 * time.Second)
 
-		require.Equal(t, []string{"at/" + text}, ddata.Running(a.System())[0].Keys("at"))
+		require.Equal(t, []string{"at/" + text}, component.All[*ddata.Data](a.System())[0].Keys("at"))
 		found := testkit.Must(printers.Find(t.Context(), a.System()))
 		require.Len(t, found.Refs, 1)
 		require.Equal(t, printer.PID().Location(), found.Refs[0].PID().Location())

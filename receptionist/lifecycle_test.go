@@ -16,12 +16,13 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func dataOf(n *cluster.Cluster) *ddata.Data { return ddata.Running(n.System())[0] }
+func dataOf(n *cluster.Cluster) *ddata.Data { return component.All[*ddata.Data](n.System())[0] }
 
 // warnings counts the warnings and errors of a node that contain a text.
 func warnings(t *testing.T, n *cluster.Cluster, text string) *atomic.Int64 {

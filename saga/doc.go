@@ -9,8 +9,8 @@
 // parallel. The step fields If, Next, Choose and OnTimeout create branches and loops, and a [Limit]
 // bounds a step's attempts in the whole cluster. [Start] returns a [Sagas], with which the
 // application begins sagas and waits for their results. [Send] delivers a [Signal] to a saga. Tools
-// for operators use [Type]; [Types] lists the started types. A persistent entity begins and
-// signals sagas with the durable messages of an [Outbox].
+// for operators use [Type]. A persistent entity begins and signals sagas with the durable
+// messages of an [Outbox].
 //
 // Each saga is an event-sourced entity. While it is working, it is a remembered entity, so sharding
 // restarts it after a crash. When it waits, it leaves memory, and a reminder wakes it. A saga that

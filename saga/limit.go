@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -89,14 +88,6 @@ type LimitStatus struct {
 	Waiting int
 	// LongestWait is how long the oldest of them has waited so far.
 	LongestWait time.Duration
-}
-
-// Limits returns the limits that were declared on a system, sorted by name.
-func Limits(sys *actor.System) (limits []*Limit) {
-	for _, l := range permit.All(sys) {
-		limits = append(limits, (*Limit)(l))
-	}
-	return limits
 }
 
 // Name returns the name of the limit.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -259,7 +260,7 @@ func TestWaitEndsWithItsNode(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
 		n := w.Start("a:1")[0]
 		s, result := w.host(n, awaitVisa(0)), make(chan error)
-		require.Equal(t, []*saga.Type{s.Type}, saga.Types(n.System()))
+		require.Equal(t, []*saga.Type{s.Type}, component.All[*saga.Type](n.System()))
 		go func() { _, err := s.Run(context.Background(), "1", trip{}); result <- err }()
 		time.Sleep(5 * time.Second)
 		w.Stop(n)

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/internal/sagas/sagalist"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -98,7 +99,7 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
 	for _, name := range t.release.limits {
-		if !slices.ContainsFunc(Limits(sys), func(l *Limit) bool { return l.Name() == name }) {
+		if !slices.ContainsFunc(permit.All(sys), func(l *permit.Limit) bool { return l.Name() == name }) {
 			return nil, fmt.Errorf("%w: a step uses the limit %q, which this node lacks; use the result of troupe.Limit", persistence.ErrInvalid, name)
 		}
 	}
@@ -147,9 +148,6 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &monitor{Type: t} })
 	return err
 }
-
-// Types returns the types of sagas that were started on a system, sorted by name.
-func Types(sys *actor.System) []*Type { return component.All[*Type](sys) }
 
 // kindOf returns the name of the entity type of the sagas with the given name.
 func kindOf(name string) string { return sagalist.SagaPrefix + name }

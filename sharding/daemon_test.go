@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -262,7 +263,7 @@ func TestAMessageToAWorkerThatIsStoppingReachesItsSuccessor(t *testing.T) {
 	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
 		a, d := start("a:1", 2)
 		w.Until("two run", 10*time.Second, all.exactly(2))
-		former := sharding.Regions(a.System())[0].(*sharding.Sharding[any]).Ref("1.2.1") // as if sent by a node with outdated information
+		former := component.All[sharding.Region](a.System())[0].(*sharding.Sharding[any]).Ref("1.2.1") // as if sent by a node with outdated information
 		time.AfterFunc(0, func() { assert.NoError(t, d.Rescale(t.Context(), 3)) })
 		w.pass(time.Second)
 		r, err := actor.Ask(t.Context(), former, get{})

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -110,7 +111,7 @@ func TestLocateReportsWhereAnEntityIsAndWhy(t *testing.T) {
 func TestToolsSeeEveryTypeOfEntities(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		bare := w.startWithout("b:1")
-		require.Empty(t, sharding.Regions(bare.System()))
+		require.Empty(t, component.All[sharding.Region](bare.System()))
 		_, err := bare.System().Registry().Named("troupe.sharding.GetAllocation.v1")
 		require.Error(t, err, "the question changes nothing")
 
@@ -119,7 +120,7 @@ func TestToolsSeeEveryTypeOfEntities(t *testing.T) {
 		require.NoError(t, err)
 		w.AwaitUp(20 * time.Second)
 		a.mustRead("e")
-		all := sharding.Regions(a.System())
+		all := component.All[sharding.Region](a.System())
 		require.Len(t, all, 2)
 		require.Equal(t, "also", all[0].Name())
 		require.Equal(t, a.sh.Stats(), all[1].Stats())

@@ -3,9 +3,7 @@ package sharding
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Region is the part of [Sharding] that doesn't depend on the message type. Every *Sharding
@@ -37,13 +35,4 @@ type Region interface {
 	// VerifyRemembered compares the store of remembered entities with the running entities, and
 	// repairs the store if rebuild is set; see [Sharding.VerifyRemembered].
 	VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error)
-}
-
-// Regions returns all types of entities that were started on a system, sorted by name.
-func Regions(sys *actor.System) []Region {
-	var all []Region
-	for _, e := range component.All[*engine](sys) {
-		all = append(all, &Sharding[any]{engine: e})
-	}
-	return all
 }

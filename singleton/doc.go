@@ -3,8 +3,8 @@
 //
 // Call [Start] on each node. It returns a ref that routes messages to the current instance,
 // wherever that instance runs. Use [Config].NewWithEpoch if the instance needs its epoch to fence
-// its writes. [Instances] reports where the instances run. Each zone of a cluster has its own
-// instance, and [Proxy] returns a ref to the instance of another zone.
+// its writes. Each zone of a cluster has its own instance, and [Proxy] returns a ref to the
+// instance of another zone.
 //
 // # Guarantees
 //

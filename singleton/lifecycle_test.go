@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -201,7 +202,7 @@ func TestEveryWaitEndsWithTheNode(t *testing.T) {
 		web := w.start("web:1", nil, "web")
 		w.AwaitUp(20 * time.Second)
 		var calls sync.WaitGroup
-		calls.Go(func() { assert.Zero(t, singleton.Instances(context.Background(), web.System())[0].Node) })
+		calls.Go(func() { assert.Zero(t, component.Singletons(context.Background(), web.System())[0].Node) })
 		calls.Go(func() {
 			_, err := web.who()
 			assert.ErrorContains(t, err, "this node is no longer in the cluster")
@@ -211,6 +212,6 @@ func TestEveryWaitEndsWithTheNode(t *testing.T) {
 		require.NoError(t, web.Leave(t.Context()))
 		calls.Wait()
 		require.Zero(t, web.System().Dropped(actor.DropBufferFull))
-		require.Zero(t, singleton.Instances(context.Background(), web.System())[0].Node)
+		require.Zero(t, component.Singletons(context.Background(), web.System())[0].Node)
 	})
 }

@@ -10,18 +10,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
-
-// lookup asks a proxy where the instance is. The proxy writes the answer before it opens done.
-type lookup struct {
-	done  actor.Latch
-	node  membership.Node
-	epoch actor.Epoch
-}
 
 // maxLookups limits the pending requests for the instance's location. Beyond the limit, the oldest
 // request is completed without a location.
@@ -39,7 +33,7 @@ type proxy struct {
 	// buffer holds the messages that can't be delivered yet. The previous instance's unhandled
 	// messages are inserted ahead of the others.
 	buffer  *forward.Queue[envelope]
-	lookups []*lookup
+	lookups []*component.SingletonLookup
 	// flushes holds the askers that are waiting for confirmation that this proxy has forwarded all
 	// earlier messages.
 	flushes []actor.PID
@@ -368,10 +362,10 @@ func (p *proxy) close(ctx *actor.Context) {
 }
 
 // lookUp answers l as soon as the instance is located.
-func (p *proxy) lookUp(ctx *actor.Context, l *lookup) {
+func (p *proxy) lookUp(ctx *actor.Context, l *component.SingletonLookup) {
 	p.lookups = append(p.lookups, l)
 	if len(p.lookups) > maxLookups {
-		p.lookups[0].done.Open()
+		p.lookups[0].Done.Open()
 		p.lookups = p.lookups[1:]
 	}
 	if p.located() || p.core.Roster.SelfEnded() {
@@ -384,9 +378,9 @@ func (p *proxy) lookUp(ctx *actor.Context, l *lookup) {
 func (p *proxy) answerLookups() {
 	for _, l := range p.lookups {
 		if p.located() {
-			l.node, l.epoch = p.core.Location()
+			l.Node, l.Epoch = p.core.Location()
 		}
-		l.done.Open()
+		l.Done.Open()
 	}
 	p.lookups = nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/singleton"
@@ -455,10 +456,10 @@ func TestInstancesReportsTheCurrentHostAndANewerEpochAfterAMove(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1")
 		a, b := nodes[0], nodes[1]
-		find := func(n *node) singleton.Instance {
+		find := func(n *node) component.SingletonInstance {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			all := singleton.Instances(ctx, n.System())
+			all := component.Singletons(ctx, n.System())
 			require.Len(t, all, 1)
 			require.Equal(t, "work", all[0].Role)
 			return all[0]

@@ -16,6 +16,7 @@ import (
 
 	runtime "github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/management"
@@ -57,12 +58,12 @@ func TestTopShowsTroupesOwnEntitiesApart(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, reminders.Start(cl, func(string) runtime.Ref[any] { return runtime.Ref[any]{} }))
 		entities := func() (all int) {
-			for _, region := range sharding.Regions(cl.System()) {
+			for _, region := range component.All[sharding.Region](cl.System()) {
 				all += region.Stats().Entities
 			}
 			return all
 		}
-		carts := sharding.Regions(cl.System())[0].Stats().Entities
+		carts := component.All[sharding.Region](cl.System())[0].Stats().Entities
 		require.Eventually(t, func() bool { return entities() == carts+2+3 }, time.Minute, 100*time.Millisecond)
 
 		got := enter(s.managements, "troupe top")

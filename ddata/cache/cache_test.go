@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/cache"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
@@ -114,7 +115,7 @@ func TestRemovingAbsentKeysEvictsNothing(t *testing.T) {
 			for i := range 10 {
 				require.Equal(t, "kept", title(n, fmt.Sprint(i)))
 			}
-			require.Len(t, ddata.Running(n.sys)[0].Keys(""), 20, "the removals are bounded too")
+			require.Len(t, component.All[*ddata.Data](n.sys)[0].Keys(""), 20, "the removals are bounded too")
 		}
 	})
 }

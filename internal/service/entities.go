@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -196,4 +198,20 @@ func (cs *Components) CompleteReminders(name, nameInConfig string, store *remind
 //go:noinline
 func (cs *Components) SetReminders(name string, r *EntityReminders) {
 	cs.entityType(name).reminders = r
+}
+
+// checkEntityTypes returns an error for each section of c.EntityTypes whose entity type hasn't been
+// started on sys. This detects misspelt type names.
+func checkEntityTypes(sys *actor.System, c *config.Config) error {
+	var started []string
+	for _, region := range component.All[sharding.Region](sys) {
+		started = append(started, region.Name())
+	}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
+		if !slices.Contains(started, name) {
+			errs = append(errs, fmt.Errorf("entityTypes.%s: no such type of entities has been started; this node has [%s]", name, strings.Join(started, ", ")))
+		}
+	}
+	return errors.Join(errs...)
 }

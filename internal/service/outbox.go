@@ -80,7 +80,7 @@ func (cs *Components) outboxesOfLimits() (outboxes []Outbox, err error) {
 		return Outbox{From: from, To: to, LagMax: -1, BusyMax: courier.BusyMaxDefault}
 	}
 	for _, l := range permit.All(cs.sys) {
-		for _, t := range saga.Types(cs.sys) {
+		for _, t := range component.All[*saga.Type](cs.sys) {
 			limit, sagas := permit.TypeOf(l.Name()), SagaPrefix+t.Name()
 			_, journal := cs.roleAndJournal(sagas)
 			switch _, _, err := cs.journalOfSenders(journal); {

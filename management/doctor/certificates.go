@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -23,10 +24,10 @@ func certificatesOf(cl *cluster.Cluster) []certificate.Expiry {
 		certificate.WatchTransport(sys, remoting, cfg.Transport)
 	}
 	certificate.WatchStore(sys, "the cluster's lease store", cl.Config().Lease.Store)
-	for _, c := range singleton.Configs(sys) {
+	for _, c := range component.All[singleton.Config[any]](sys) {
 		certificate.WatchStore(sys, "the lease store of "+c.Name, c.Lease)
 	}
-	for _, region := range sharding.Regions(sys) {
+	for _, region := range component.All[sharding.Region](sys) {
 		certificate.WatchStore(sys, "the lease store of "+region.Name(), region.Config().Leases)
 	}
 	return certificate.Expiries(sys)

@@ -183,21 +183,21 @@ func factsOf(cl *cluster.Cluster) *facts {
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()
 	}
-	for _, c := range singleton.Configs(sys) {
+	for _, c := range component.All[singleton.Config[any]](sys) {
 		f.work.roles[c.Name] = c.Role
 	}
 	if d, err := directory.Of(sys); err == nil {
 		f.work.unreplicated = d.Unreplicated()
 	}
 	f.work.parkedSagas, f.work.overdueSteps = map[string]int{}, map[string]int{}
-	for _, t := range saga.Types(sys) {
+	for _, t := range component.All[*saga.Type](sys) {
 		s := t.Stats()
 		f.work.parkedSagas[t.Name()], f.work.overdueSteps[t.Name()] = s.Parked, s.Overdue
 		if s.Failing > 0 {
 			f.work.failingSagas = append(f.work.failingSagas, fmt.Sprintf("%s (%d, last at %s)", t.Name(), s.Failing, excerpt(s.LastFailure)))
 		}
 	}
-	for _, region := range sharding.Regions(sys) {
+	for _, region := range component.All[sharding.Region](sys) {
 		if region.Config().Remember != nil {
 			f.work.remembered = append(f.work.remembered, region.Name())
 		}

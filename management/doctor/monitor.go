@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -150,7 +151,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	w.journalErr = m.journal.reason(now)
 	w.blocked, w.overloaded = m.backlogs.classify(sys, now, m.blocked.paths(now))
 	w.waiting, w.stuck = map[string]int{}, m.stuck.count()
-	regions := sharding.Regions(sys)
+	regions := component.All[sharding.Region](sys)
 	m.backups.addTo(w, regions, now)
 	for _, region := range regions {
 		name, waiting := region.Name(), region.Stats().Waiting

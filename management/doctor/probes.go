@@ -7,7 +7,6 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/durablemessages/courier"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
-	"github.com/troupe-go/troupe/singleton"
 )
 
 // probeIdle exercises components, such as singleton proxies, whose faults would otherwise go
@@ -20,7 +19,7 @@ func probeIdle(cl *cluster.Cluster) {
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	singleton.Instances(ended, sys) // don't wait: the proxies continue the lookup in the background
+	component.Singletons(ended, sys) // don't wait: the proxies continue the lookup in the background
 	storehealth.SampleConnections(sys)
 	courier.SearchStranded(sys)
 }

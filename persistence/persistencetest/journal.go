@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // Journal runs the conformance tests for an implementation of [persistence.Journal]. open must
@@ -184,17 +184,17 @@ func invalidArguments(t testing.TB, j persistence.Journal) {
 		events []persistence.Event
 	}{
 		{"empty id", "", valid},
-		{"long id", strings.Repeat("x", storekit.IDMax+1), valid},
+		{"long id", strings.Repeat("x", journals.IDMax+1), valid},
 		{"id that isn't UTF-8", "x\xff", valid},
 		{"id with a zero byte", "x\x00", valid},
 		{"number 0", "x", change(func(e *persistence.Event) { e.Seq = 0 })},
 		{"number beyond the largest", "x", change(func(e *persistence.Event) { e.Seq = persistence.SeqMax + 1 })},
 		{"no name", "x", change(func(e *persistence.Event) { e.Name = "" })},
-		{"long name", "x", change(func(e *persistence.Event) { e.Name = strings.Repeat("n", storekit.NameMax+1) })},
+		{"long name", "x", change(func(e *persistence.Event) { e.Name = strings.Repeat("n", journals.NameMax+1) })},
 		{"large payload", "x", change(func(e *persistence.Event) { e.Payload = make([]byte, persistence.PayloadMax+1) })},
 		{"many tags", "x", change(func(e *persistence.Event) { e.Tags = make([]string, persistence.TagsMax+1) })},
 		{"empty tag", "x", change(func(e *persistence.Event) { e.Tags = []string{""} })},
-		{"many events", "x", Events("x", epoch(1), 1, storekit.AppendMax+1)},
+		{"many events", "x", Events("x", epoch(1), 1, journals.AppendMax+1)},
 	} {
 		wantError(t, "append with "+c.what, j.Append(ctx, c.id, epoch(1), c.events), persistence.ErrInvalid)
 	}

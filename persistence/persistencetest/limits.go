@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // noise returns size bytes that are the same in every run. They can't be compressed to fit a smaller
@@ -25,12 +25,12 @@ func noise(size int) []byte {
 // largestEvent returns an event whose id, name, payload and tags are all as large as possible.
 func largestEvent() persistence.Event {
 	e := persistence.Event{
-		PersistenceID: strings.Repeat("i", storekit.IDMax), Epoch: epoch(1), Seq: 1, Time: base,
-		Name:    strings.Repeat("n", storekit.NameMax),
+		PersistenceID: strings.Repeat("i", journals.IDMax), Epoch: epoch(1), Seq: 1, Time: base,
+		Name:    strings.Repeat("n", journals.NameMax),
 		Payload: noise(persistence.PayloadMax),
 	}
 	for i := range persistence.TagsMax {
-		e.Tags = append(e.Tags, fmt.Sprintf("%0*d", storekit.NameMax, i))
+		e.Tags = append(e.Tags, fmt.Sprintf("%0*d", journals.NameMax, i))
 	}
 	return e
 }
@@ -74,7 +74,7 @@ func largestEventRead(t testing.TB, j ReadableJournal) {
 // is the largest request that a store must send to its database.
 func largestAppend(t testing.TB, j persistence.Journal) {
 	const id = "largest"
-	events, rest := Events(id, epoch(1), 1, storekit.AppendMax), noise(storekit.AppendBytesMax)
+	events, rest := Events(id, epoch(1), 1, journals.AppendMax), noise(journals.AppendBytesMax)
 	for i := range events {
 		// The large events are first, so that a journal that declares only a lower number of events
 		// still receives most of the bytes.
@@ -128,7 +128,7 @@ func ownLimits(t testing.TB, j persistence.Journal) {
 	}
 	for _, size := range []int{1, 64 << 10} {
 		id, payload := fmt.Sprint("limit|", size), bytes.Repeat([]byte{0xfe}, size)
-		events := Events(id, epoch(1), 1, uint64(min(storekit.AppendMax, storekit.AppendBytesMax/size)))
+		events := Events(id, epoch(1), 1, uint64(min(journals.AppendMax, journals.AppendBytesMax/size)))
 		for i := range events {
 			events[i].Payload = payload
 		}
@@ -144,8 +144,8 @@ func ownLimits(t testing.TB, j persistence.Journal) {
 }
 
 func largestSnapshot(t testing.TB, s persistence.SnapshotStore) {
-	snap := snapshot(strings.Repeat("i", storekit.IDMax), 1)
-	snap.Name, snap.Payload = strings.Repeat("n", storekit.NameMax), noise(persistence.SnapshotMax)
+	snap := snapshot(strings.Repeat("i", journals.IDMax), 1)
+	snap.Name, snap.Payload = strings.Repeat("n", journals.NameMax), noise(persistence.SnapshotMax)
 	if err := s.SaveSnapshot(context.Background(), snap); err != nil {
 		t.Fatalf("save of a snapshot with %d bytes and the longest id and name, which every store must accept: %v", len(snap.Payload), err)
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
-	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 func journalFailures(open func() persistence.Journal) string {
@@ -43,7 +43,7 @@ func (fewEvents) CheckAppendLimits(_ string, events []persistence.Event) error {
 
 func TestKitRefusesAJournalThatCannotHoldTheLargestAppend(t *testing.T) {
 	require.Contains(t, journalFailures(func() persistence.Journal {
-		return undeclared{limited{Journal: persistence.NewMemory(), stored: storekit.AppendBytesMax - 1}}
+		return undeclared{limited{Journal: persistence.NewMemory(), stored: journals.AppendBytesMax - 1}}
 	}), "append of 10000 events with 16777216 bytes")
 	require.Contains(t, journalFailures(func() persistence.Journal {
 		return fewEvents{limited{Journal: persistence.NewMemory(), stored: 8 << 20}}
@@ -67,7 +67,7 @@ func TestKitRefusesAStoreThatCannotHoldTheLargestSnapshot(t *testing.T) {
 	short.Skip(t, "it copies snapshots of 64 MiB")
 	for says, edit := range map[string]func(*persistence.Snapshot){
 		"payload of 67108863 bytes": func(s *persistence.Snapshot) { s.Payload = s.Payload[:min(len(s.Payload), persistence.SnapshotMax-1)] },
-		"name is":                   func(s *persistence.Snapshot) { s.Name = s.Name[:min(len(s.Name), storekit.NameMax-1)] },
+		"name is":                   func(s *persistence.Snapshot) { s.Name = s.Name[:min(len(s.Name), journals.NameMax-1)] },
 	} {
 		failures := snapshotFailures(func() persistence.SnapshotStore { return editing{persistence.NewMemory(), edit} })
 		require.Contains(t, failures, says)
@@ -151,7 +151,7 @@ func TestKitRefusesSnapshotsThatConfuseSimilarIDs(t *testing.T) {
 		"case":            strings.EqualFold,
 		"trailing spaces": after(func(id string) string { return strings.TrimRight(id, " ") }),
 		"normalisation":   after(strings.NewReplacer("a\u0301", "á").Replace),
-		"truncation":      after(func(id string) string { return id[:min(len(id), storekit.IDMax-1)] }),
+		"truncation":      after(func(id string) string { return id[:min(len(id), journals.IDMax-1)] }),
 		"prefix":          func(given, known string) bool { return strings.HasPrefix(known, given+"/") },
 		"wildcard":        func(given, known string) bool { return given == "a_" && len(known) == 2 },
 	} {

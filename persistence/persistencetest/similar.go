@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // similarIDs returns different ids that a database may take for the same one: because it ignores
 // case, spaces or accents, normalises Unicode, compares numbers, matches prefixes or patterns, or
 // indexes only the beginning of a long text.
 func similarIDs() []string {
-	long := strings.Repeat("a", storekit.IDMax-1)
+	long := strings.Repeat("a", journals.IDMax-1)
 	return []string{
 		"a", "A", "a ", " a", "a|1", "a|10", "a/1", "a%", "a_", "a\x01", "a\x01b", "á", "a\u0301", "ß", "ss", "😀", "😁",
 		"1", "01", "1.0", long, long + "a", long + "b",

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // Snapshots runs the conformance tests for an implementation of [persistence.SnapshotStore]. open
@@ -146,7 +146,7 @@ func invalidSnapshots(t testing.TB, s persistence.SnapshotStore) {
 		snap persistence.Snapshot
 	}{
 		{"no id", change(func(s *persistence.Snapshot) { s.PersistenceID = "" })},
-		{"a long id", change(func(s *persistence.Snapshot) { s.PersistenceID = strings.Repeat("x", storekit.IDMax+1) })},
+		{"a long id", change(func(s *persistence.Snapshot) { s.PersistenceID = strings.Repeat("x", journals.IDMax+1) })},
 		{"number 0", change(func(s *persistence.Snapshot) { s.Seq = 0 })},
 		{"a number beyond the largest", change(func(s *persistence.Snapshot) { s.Seq = persistence.SeqMax + 1 })},
 		{"no name", change(func(s *persistence.Snapshot) { s.Name = "" })},

@@ -119,7 +119,7 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 // roleOfEntities returns the role of the sharded entity type named Config.Name, or "" if there is
 // none.
 func (s *service) roleOfEntities() string {
-	for _, region := range sharding.Regions(s.sys) {
+	for _, region := range component.All[sharding.Region](s.sys) {
 		if region.Name() == s.cfg.Name {
 			return region.Config().Role
 		}

@@ -11,6 +11,7 @@
 //     [FaultBoard]. Package management/doctor turns its entries into findings.
 //   - The system's [Tally] counts the running instances of the components that are balanced across
 //     all hosts, such as projections.
+//   - [Singletons] finds the instances of the singletons, and [Fenced] counts refused writes.
 //   - [AnnounceTypes] tells remoting that the components have registered their message types.
 //   - [IsOutsideCluster] tells components that also work without a cluster whether the node is a
 //     member.

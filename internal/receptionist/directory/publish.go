@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -151,4 +153,37 @@ func (d *Directory) mayLeave(topic Key) bool {
 		proxy, ok := d.localProxy(r.Path)
 		return r.Zone != members.zone() || !ok || !ref.RunsLocally(proxy) && !d.replication.replicator.IsOnlyHost(r.declared())
 	})
+}
+
+// PublishTo publishes msg to a topic that is given by name only, for operators. It publishes to
+// both pubsub.Topic[T](topic), where T is the dynamic type of msg, and pubsub.Topic[any](topic).
+// heard reports whether either of them has subscribers. If one topic refuses msg, it is published
+// to neither.
+func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (heard bool, err error) {
+	d, err := Of(s)
+	if err != nil || !d.IsOpen() {
+		return false, err
+	}
+	fail := func(err error) (bool, error) { return heard, fmt.Errorf("publish to %s: %w", wire.Excerpt(topic), err) }
+	var keys []Key
+	for _, messages := range []reflect.Type{reflect.TypeOf(msg), reflect.TypeFor[any]()} {
+		if messages == nil {
+			continue // msg is nil, and has no type of its own
+		}
+		key := NewKey(s.Registry(), Topic, topic, messages)
+		counted, err := d.Count(ctx, key)
+		if err == nil && counted.Nodes > 0 {
+			keys, err = append(keys, key), d.CheckPublication(ctx, key, msg)
+		}
+		if err != nil {
+			return fail(err)
+		}
+	}
+	for _, key := range keys {
+		heard = true
+		if err := d.Publish(ctx, key, access.System(s).Refs.Carried(ctx).On(msg)); err != nil {
+			return fail(err)
+		}
+	}
+	return heard, nil
 }

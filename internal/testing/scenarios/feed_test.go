@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -150,7 +151,7 @@ func TestEachRecordOfAFeedHasOneEffectOrIsADeadLetter(t *testing.T) {
 		}
 		for _, n := range nodes {
 			n.Do(func() {
-				for _, f := range feed.Running(n.System()) {
+				for _, f := range component.All[*feed.Feed](n.System()) {
 					_ = f.Stop(context.Background()) // a rewind may have taken its partitions
 				}
 			})

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -66,7 +67,7 @@ func TestTheSettingsOfBackupsComeFromTheFileAndTheEnvironment(t *testing.T) {
 				s.Crawlers.Name, s.Crawlers.Count = "crawler", 2
 				s.Crawlers.New = func(sharding.Worker) actor.Receiver[Change] { return &purse{} }
 				require.NoError(t, errOf(sharding.StartDaemon(n.Cluster(), s.Crawlers)))
-				regions := sharding.Regions(n.System())
+				regions := component.All[sharding.Region](n.System())
 				require.Len(t, regions, 2)
 				for _, r := range regions {
 					got := r.Config()

@@ -19,7 +19,9 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
+	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
 func fileWith(t *testing.T, text string) string {
@@ -210,4 +212,18 @@ func TestTheFlagOpenAPINeedsNoSettingsAndStartsNoNode(t *testing.T) {
 
 	o.Args = []string{"-openapi=false"}
 	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), errConfigured.Error())
+}
+
+func TestASectionForATypeThatHasNotStartedFailsTheStart(t *testing.T) {
+	var s troupe.Settings
+	s.System.Logger, s.Management.Listen = zerolog.Nop(), troupe.None
+	s.Cluster.Listen, s.Cluster.Remote.Transport = "a:2551", memnet.New().Node("a:2551")
+	s.EntityTypes = map[string]sharding.Config[any]{"order": {}, "lamp": {}, "fan": {}}
+	_, err := troupe.Start(t.Context(), "shop", troupe.Options{Settings: &s}, func(n *troupe.Node) error {
+		for _, name := range []string{"order", "lamp"} {
+			troupe.Must(sharding.Start(n.Cluster(), sharding.Config[string]{Name: name, ProxyOnly: true}))
+		}
+		return nil
+	})
+	require.Regexp(t, `^entityTypes.fan: no such type[^\n]*$`, err)
 }

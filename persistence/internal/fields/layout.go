@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // kind classifies a type or an encoded value by how it is traversed.
@@ -75,9 +76,9 @@ func (x *Index) root(reg *codec.Registry, name string) *root {
 	}
 	r := &root{layout: &layout{}, name: t.Name(), sizeMax: t.SizeMax()}
 	switch t.EncodingID() {
-	case codec.IDMsgpack:
+	case wire.EncodingMsgpack:
 		r.syntax = msgpack{}
-	case codec.IDJSON:
+	case wire.EncodingJSON:
 		r.syntax = jsonText{}
 	}
 	if r.syntax != nil {

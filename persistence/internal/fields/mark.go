@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Troupe 0.3 let applications remove a field without declaring the removal, so an unknown field in
@@ -38,9 +39,9 @@ func Unmark(reg *codec.Registry, name string, payload []byte) []byte {
 		return payload
 	}
 	switch t, err := reg.Named(name); {
-	case err != nil && json.Valid(payload), err == nil && t.EncodingID() == codec.IDJSON:
+	case err != nil && json.Valid(payload), err == nil && t.EncodingID() == wire.EncodingJSON:
 		return jsonText{}.unmark(payload)
-	case err == nil && t.EncodingID() == codec.IDMsgpack:
+	case err == nil && t.EncodingID() == wire.EncodingMsgpack:
 		return msgpack{}.unmark(payload)
 	}
 	return payload
