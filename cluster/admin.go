@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 )
 
 // Unreachable describes an unreachable member, and lists the members that can't reach it.
@@ -68,10 +70,10 @@ func (c *Cluster) IsAvailable() bool {
 // A node that package troupe has started with a store first asks the database whether a cluster is
 // running, and doesn't form another while one is.
 func (c *Cluster) Join(addr string) error {
-	if err := membership.ValidAddr(addr); err != nil {
+	if err := memberdata.ValidAddr(addr); err != nil {
 		return fmt.Errorf("join: %w", err)
 	}
-	c.daemon.Tell(membership.JoinNode{Addr: canonicalAddr(addr)})
+	c.daemon.Tell(gossip.JoinNode{Addr: canonicalAddr(addr)})
 	return nil
 }
 
@@ -79,10 +81,10 @@ func (c *Cluster) Join(addr string) error {
 // the node has already joined, or is already joining through the same seeds.
 func (c *Cluster) JoinSeeds(addrs ...string) error {
 	addrs = canonicalAddrs(addrs)
-	if err := membership.ValidSeeds(addrs); err != nil {
+	if err := gossip.ValidSeeds(addrs); err != nil {
 		return fmt.Errorf("join: %w", err)
 	}
-	c.daemon.Tell(membership.JoinSeeds{Addrs: addrs})
+	c.daemon.Tell(gossip.JoinSeeds{Addrs: addrs})
 	return nil
 }
 
@@ -90,10 +92,10 @@ func (c *Cluster) JoinSeeds(addrs ...string) error {
 // that learn their version only after they have started. Once a node has begun to join,
 // it does nothing.
 func (c *Cluster) SetAppVersion(v string) error {
-	if err := membership.ValidVersion(v); err != nil {
+	if err := memberdata.ValidVersion(v); err != nil {
 		return fmt.Errorf("set version of the application: %w", err)
 	}
-	c.daemon.Tell(membership.SetVersion{AppVersion: v})
+	c.daemon.Tell(gossip.SetVersion{AppVersion: v})
 	return nil
 }
 
@@ -102,7 +104,7 @@ func (c *Cluster) SetAppVersion(v string) error {
 // with [Config.JoinLater] that learn a setting only after they have started; existing members
 // aren't compared again. If s would exceed the limits on the number or size of settings, it is
 // logged and ignored.
-func (c *Cluster) AddSetting(s membership.Setting) { c.daemon.Tell(membership.AddSetting{Setting: s}) }
+func (c *Cluster) AddSetting(s membership.Setting) { c.daemon.Tell(gossip.AddSetting{Setting: s}) }
 
 // Down declares the member at addr permanently dead. Use it when you know that a node is dead and
 // the downing strategy doesn't down it. If the node is in fact alive, it stops itself when it

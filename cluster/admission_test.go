@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
@@ -23,7 +24,7 @@ func TestANodeThatGivesUpNamesTheMemberThatItMisses(t *testing.T) {
 		require.ErrorIs(t, x.Err(), cluster.ErrNotJoined)
 		require.ErrorContains(t, x.Err(), "every reachable member, but c:1 ")
 		w.AwaitUp(time.Second, members...)
-		require.Empty(t, members[0].State().Tombstones(), "the node has never been a member")
+		require.Empty(t, gossip.StateOf(members[0].State().State).Tombstones(), "the node has never been a member")
 	})
 }
 

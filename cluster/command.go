@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -58,7 +59,7 @@ func (PrepareShutdown) check(v membership.View) error {
 }
 
 func isMember(verb, addr string, v membership.View) error {
-	if err := membership.ValidAddr(addr); err != nil {
+	if err := memberdata.ValidAddr(addr); err != nil {
 		return fmt.Errorf("%s: %w", verb, err)
 	}
 	if _, ok := v.At(addr); ok {

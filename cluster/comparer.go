@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // comparer exchanges [Declaration] values with other nodes, and reports the differences in
@@ -59,7 +60,7 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	if v.SelfMember().Status == membership.Removed {
 		return
 	}
-	neighbours := membership.HeartbeatTargets(v, d.c.cfg.Heartbeat.MonitoredBy)
+	neighbours := gossip.HeartbeatTargets(v, d.c.cfg.Heartbeat.MonitoredBy)
 	for _, n := range d.comparison.due(d.comparison.withNext(neighbours)) {
 		d.sendProfile(n)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // part is a member with the settings that it declares.
@@ -54,10 +55,10 @@ func compareAll(t *testing.T, parts ...part) (all []*comparison, differs [][]dif
 	for _, a := range all {
 		mine := v
 		mine.Self = a.self
-		for _, n := range a.due(membership.HeartbeatTargets(mine, 9)) {
+		for _, n := range a.due(gossip.HeartbeatTargets(mine, 9)) {
 			tell(a, n)
 		}
-		require.Empty(t, a.due(membership.HeartbeatTargets(mine, 9)))
+		require.Empty(t, a.due(gossip.HeartbeatTargets(mine, 9)))
 	}
 	now := time.Unix(1000, 0)
 	for _, a := range all {
@@ -207,7 +208,7 @@ func TestAllNodesOfALargeClusterDetectOneNodesDifferentSetting(t *testing.T) {
 	for range parts { // one round a second
 		for _, m := range v.Members() {
 			a := by[m.Node]
-			for _, n := range a.due(a.withNext(membership.HeartbeatTargets(a.view, membership.MonitoredBy))) {
+			for _, n := range a.due(a.withNext(gossip.HeartbeatTargets(a.view, gossip.MonitoredBy))) {
 				if by[n].heard(a.profile(n)) {
 					a.heard(by[n].profile(a.self))
 				}

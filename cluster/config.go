@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -152,7 +153,7 @@ func (c Config) remote(name string) remote.Config {
 
 // effectiveConfig returns c with the defaults filled in, and with the addresses and settings that
 // remoting and the membership core actually use.
-func (c Config) effectiveConfig(name string, wire *remote.Remote, core *membership.Core) Config {
+func (c Config) effectiveConfig(name string, wire *remote.Remote, core *gossip.Core) Config {
 	c.Name, c.Downing, c.Heartbeat = name, c.downing(), c.Heartbeat.withDefaults()
 	c.Remote, c.Membership = wire.Config(), core.Config()
 	c.CrashLoopDelay = cmp.Or(c.CrashLoopDelay, 20*time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/confirmation"
 	"github.com/troupe-go/troupe/internal/clustered/pause"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // confirmer has the other members confirm that this node still belongs to the cluster. It runs
@@ -38,7 +39,7 @@ type (
 )
 
 // confirmEvery is the shortest time between two rounds of heartbeats for requests. It is multiplied
-// for every further membership.MonitoredBy peers, so that a node's traffic doesn't grow with the cluster.
+// for every further gossip.MonitoredBy peers, so that a node's traffic doesn't grow with the cluster.
 const confirmEvery = 5 * time.Millisecond
 
 // reportHoldAfter is how long entities and singletons wait before the log and Cluster.Ready report
@@ -154,7 +155,7 @@ func (f *confirmer) serveRequests(ctx *actor.Context) {
 	if f.isAsking || f.isTimerSet || !f.requests.IsWaiting() {
 		return
 	}
-	every := confirmEvery * time.Duration((len(s.peers)+membership.MonitoredBy-1)/membership.MonitoredBy)
+	every := confirmEvery * time.Duration((len(s.peers)+gossip.MonitoredBy-1)/gossip.MonitoredBy)
 	if wait := every - time.Duration(s.now-f.askedAt); wait > 0 {
 		f.isTimerSet = true
 		ctx.After(wait, confirmTimer{})

@@ -10,24 +10,25 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // downer drives the downing resolver, and carries out its decisions. It is used only within
 // the turns of the cluster daemon.
 type downer struct {
 	c        *Cluster
-	core     *membership.Core
+	core     *gossip.Core
 	resolver *downing.Resolver
 	prover   *prover
 	expeller *expeller
 	// step passes an input to the membership core.
-	step func(*actor.Context, membership.Input)
+	step func(*actor.Context, gossip.Input)
 	// otherSide holds the members that were unreachable when this node decided to down itself. Later
 	// views don't show them, because the reports of a downed node no longer count.
 	otherSide []membership.Member
 }
 
-func newDowner(c *Cluster, core *membership.Core, p *prover) (d *downer, err error) {
+func newDowner(c *Cluster, core *gossip.Core, p *prover) (d *downer, err error) {
 	d = &downer{c: c, core: core, prover: p, resolver: downing.NewResolver(c.cfg.downing())}
 	if d.expeller, err = newExpeller(c); err != nil {
 		return nil, err
@@ -61,7 +62,7 @@ func (d *downer) markEnded(ctx *actor.Context, dead []membership.Node) bool {
 			continue
 		}
 		if leader, ok := v.Leader(); ok && leader.Node == v.Self {
-			d.step(ctx, membership.Quarantined{Node: n})
+			d.step(ctx, gossip.Quarantined{Node: n})
 			return true
 		}
 	}
@@ -82,7 +83,7 @@ func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 		if d.otherSide == nil && slices.Contains(decision.Down, d.c.self) {
 			d.otherSide = d.core.View().Unreachable()
 		}
-		d.step(ctx, membership.DownNodes{Nodes: decision.Down})
+		d.step(ctx, gossip.DownNodes{Nodes: decision.Down})
 		return true
 	}
 	return false

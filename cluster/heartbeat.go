@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // Heartbeat configures the failure detector. The zero value finds a crash after about
@@ -43,7 +43,7 @@ func (h Heartbeat) withDefaults() Heartbeat {
 	h.Threshold = cmp.Or(h.Threshold, 8)
 	h.ReapEvery = cmp.Or(h.ReapEvery, 100*time.Millisecond)
 	h.FirstAnswer = cmp.Or(h.FirstAnswer, 750*time.Millisecond)
-	h.MonitoredBy = cmp.Or(h.MonitoredBy, membership.MonitoredBy)
+	h.MonitoredBy = cmp.Or(h.MonitoredBy, gossip.MonitoredBy)
 	return h
 }
 

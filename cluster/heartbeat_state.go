@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/phi"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // heartbeatState decides which nodes to send heartbeats to, and which of them have been silent for
@@ -15,7 +16,7 @@ type heartbeatState struct {
 	self membership.Node
 	view membership.View
 	fd   *phi.Registry[membership.Node]
-	// targets lists the members that this node monitors; see [membership.HeartbeatTargets].
+	// targets lists the members that this node monitors; see [gossip.HeartbeatTargets].
 	targets []membership.Node
 	// formerTargets lists silent members that are no longer assigned to this monitor. They still
 	// receive heartbeats, so that this node notices if they recover.
@@ -53,7 +54,7 @@ func newHeartbeatState(cfg Heartbeat, self membership.Node) *heartbeatState {
 func (p *heartbeatState) setView(now time.Time, v membership.View) {
 	before := p.active()
 	p.view = v
-	p.targets = membership.HeartbeatTargets(v, p.cfg.MonitoredBy)
+	p.targets = gossip.HeartbeatTargets(v, p.cfg.MonitoredBy)
 	p.formerTargets = nil
 	for _, n := range before {
 		_, member := v.Member(n)
@@ -133,7 +134,7 @@ func (p *heartbeatState) silent(now time.Time) (out []membership.Node) {
 // receive no answer, so that they notice that they are cut off.
 func (p *heartbeatState) answers(n membership.Node) bool {
 	m, ok := p.view.Member(n)
-	return !p.view.Buried(n) && (!ok || m.Status != membership.Down)
+	return !gossip.StateOf(p.view.State).Buried(n) && (!ok || m.Status != membership.Down)
 }
 
 // heard records n's answer to the heartbeat seq, and returns the time since n's previous answer. It
@@ -181,9 +182,9 @@ func (p *heartbeatState) creditedAt(now time.Time, n membership.Node, sentAt tim
 
 // reap consults each node's failure detector (phi accrual by default), and returns the nodes to
 // report as unreachable and the nodes to report as reachable again.
-func (p *heartbeatState) reap(now time.Time) membership.Observed {
+func (p *heartbeatState) reap(now time.Time) gossip.Observed {
 	mayReport := p.mayReport(now)
-	var out membership.Observed
+	var out gossip.Observed
 	for _, n := range p.active() {
 		// The monitors of n received their last answers up to one interval apart. Once one monitor
 		// has reported n, the others look ahead by that interval, because each late report would

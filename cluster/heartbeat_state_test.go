@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
@@ -46,7 +47,7 @@ type simulation struct {
 	p       *heartbeatState
 	now     time.Time
 	answers string // the nodes that answer
-	word    membership.Observed
+	word    gossip.Observed
 }
 
 func newSimulation(cfg Heartbeat, v membership.View) *simulation {
@@ -71,7 +72,7 @@ func (s *simulation) run(d time.Duration) (unreachable, reachable string) {
 		s.word.Reachable = append(s.word.Reachable, o.Reachable...)
 	}
 	word := s.word
-	s.word = membership.Observed{}
+	s.word = gossip.Observed{}
 	slices.SortFunc(word.Unreachable, membership.Node.Compare)
 	return names(slices.Compact(word.Unreachable)), names(slices.Compact(word.Reachable))
 }
@@ -307,17 +308,17 @@ func TestHeartbeatState(t *testing.T) {
 
 func TestARemovedNodeGetsNoAnswer(t *testing.T) {
 	a, b := nodeNamed("a"), nodeNamed("b")
-	now, cores := time.Unix(1000, 0), map[membership.Node]*membership.Core{}
+	now, cores := time.Unix(1000, 0), map[membership.Node]*gossip.Core{}
 	for _, n := range []membership.Node{a, b} {
-		core, err := membership.New(membership.Config{Self: n, Cluster: "x", Seeds: []string{a.Addr}, Rand: rand.New(rand.NewPCG(1, n.UID)), ListenFor: -1})
+		core, err := gossip.New(membership.Config{Self: n, Cluster: "x", Seeds: []string{a.Addr}, Rand: rand.New(rand.NewPCG(1, n.UID)), ListenFor: -1})
 		require.NoError(t, err)
 		cores[n] = core
 	}
-	var step func(n membership.Node, in membership.Input)
-	step = func(n membership.Node, in membership.Input) {
+	var step func(n membership.Node, in gossip.Input)
+	step = func(n membership.Node, in gossip.Input) {
 		for _, e := range cores[n].Step(now, in) {
-			if s, ok := e.(membership.Send); ok && (s.To.Addr == a.Addr || cores[b] != nil) {
-				step(nodeNamed(s.To.Addr[:1]), membership.Received{Message: s.Message})
+			if s, ok := e.(gossip.Send); ok && (s.To.Addr == a.Addr || cores[b] != nil) {
+				step(nodeNamed(s.To.Addr[:1]), gossip.Received{Message: s.Message})
 			}
 		}
 	}
@@ -326,21 +327,21 @@ func TestARemovedNodeGetsNoAnswer(t *testing.T) {
 			now = now.Add(time.Second)
 			for _, n := range []membership.Node{a, b} {
 				if cores[n] != nil {
-					step(n, membership.Tick{})
+					step(n, gossip.Tick{})
 				}
 			}
 		}
 	}
-	step(a, membership.Start{})
-	step(b, membership.Start{})
+	step(a, gossip.Start{})
+	step(b, gossip.Start{})
 	pass()
 	p := newHeartbeatState(Heartbeat{}.withDefaults(), a)
 	p.setView(now, cores[a].View())
 	require.Len(t, p.view.Members(), 2)
 	require.True(t, p.answers(b))
 	delete(cores, b)
-	step(a, membership.Observed{Unreachable: []membership.Node{b}})
-	step(a, membership.DownNodes{Nodes: []membership.Node{b}})
+	step(a, gossip.Observed{Unreachable: []membership.Node{b}})
+	step(a, gossip.DownNodes{Nodes: []membership.Node{b}})
 	pass()
 	p.setView(now, cores[a].View())
 	require.Len(t, p.view.Members(), 1)
@@ -375,7 +376,7 @@ func TestHeartbeatsGoOnlyToRingNeighboursAndSilentOrUnreachableMembers(t *testin
 				was[n] = !s.p.fd.Available(n, s.now) || v.Reachability().Status(s.p.self, n) != membership.Reachable
 			}
 			s.p.setView(s.now, v)
-			want := membership.HeartbeatTargets(v, 2)
+			want := gossip.HeartbeatTargets(v, 2)
 			for _, n := range before {
 				if _, member := v.Member(n); member && was[n] && !slices.Contains(want, n) {
 					want = append(want, n)

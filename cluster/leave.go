@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -39,7 +40,7 @@ func (c *Cluster) addLeaveTasks() error {
 		run   func(context.Context) error
 	}{
 		{actor.PhaseClusterLeave, "leave the cluster", func(ctx context.Context) error {
-			c.daemon.Tell(membership.Leave{Addr: c.self.Addr})
+			c.daemon.Tell(gossip.Leave{Addr: c.self.Addr})
 			if err := c.sys.Wait(ctx, &c.exiting); err != nil {
 				return err
 			}
@@ -131,7 +132,7 @@ func (c *Cluster) flush() {
 
 // awaitRemoval asks the others to remove this node, and waits for the end of its membership.
 func (c *Cluster) awaitRemoval(ctx context.Context) error {
-	c.daemon.Tell(membership.ExitDone{})
+	c.daemon.Tell(gossip.ExitDone{})
 	if !c.exiting.IsOpen() {
 		c.daemon.Tell(giveUp{membership.Left, "the other members did not agree on its removal in time"})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 const (
@@ -108,7 +109,7 @@ func (p *presence) PreStart(ctx *actor.Context) error {
 func (p *presence) Receive(ctx *actor.Context) {
 	v := p.c.State()
 	leader, _ := v.Leader()
-	leads, deputy := leader.Node == v.Self, slices.Contains(v.Observers(""), v.Self)
+	leads, deputy := leader.Node == v.Self, slices.Contains(gossip.Observers(v, ""), v.Self)
 	if p.busy || p.ended.Load() || v.SelfMember().UpNumber == 0 || p.confirmed && !leads && !deputy {
 		return
 	}

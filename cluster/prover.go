@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // prover collects proof of death. It keeps lifelines to the members that this node monitors, and
@@ -44,7 +45,7 @@ func (p *prover) setView(ctx *actor.Context, v membership.View) {
 		return
 	}
 	var peers []lifeline.Peer
-	for _, n := range membership.HeartbeatTargets(v, p.c.cfg.Heartbeat.MonitoredBy) {
+	for _, n := range gossip.HeartbeatTargets(v, p.c.cfg.Heartbeat.MonitoredBy) {
 		peers = append(peers, lifeline.Peer{Addr: n.Addr, UID: n.UID})
 	}
 	if !slices.Equal(peers, p.kept) {

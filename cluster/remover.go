@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -16,7 +17,7 @@ type remover struct {
 	c     *Cluster
 	guard *removal.Guard // delays the removal of downed members; nil with downing.Off
 	// step passes an input to the membership core.
-	step func(*actor.Context, membership.Input)
+	step func(*actor.Context, gossip.Input)
 }
 
 // reportsWithin is how long the leader waits for the members to report their last contact with a
@@ -24,7 +25,7 @@ type remover struct {
 // that stops being active before it answers can't delay a failover.
 const reportsWithin = time.Second
 
-func newRemover(c *Cluster, step func(*actor.Context, membership.Input), converged func() bool) remover {
+func newRemover(c *Cluster, step func(*actor.Context, gossip.Input), converged func() bool) remover {
 	r := remover{c: c, step: step}
 	lag := c.cfg.lag()
 	if lag.off {
@@ -50,10 +51,10 @@ func (r remover) apply(ctx *actor.Context, in removal.Input) {
 		case removal.Send:
 			r.c.refTo(e.To, daemonPath).Tell(e.Message)
 		case removal.Retain:
-			r.step(ctx, membership.Retain{Nodes: e.Nodes})
+			r.step(ctx, gossip.Retain{Nodes: e.Nodes})
 		case removal.Abandoned:
 			ctx.Log().Warn().Msg("this node was cut off while it was exiting; it stops now, because the other members are about to take over its work")
-			r.step(ctx, membership.DownNodes{Nodes: []membership.Node{r.c.self}})
+			r.step(ctx, gossip.DownNodes{Nodes: []membership.Node{r.c.self}})
 		case removal.Delayed:
 			ctx.Log().Warn().Stringer("node", e.Node).Stringer("for", e.Until.Sub(ctx.Now()).Round(time.Millisecond)).
 				Msg("a downed member was heard recently and may still be running; its removal and failover wait until it has stopped")
@@ -74,7 +75,7 @@ func (r remover) next() time.Time {
 // read this node's last messages.
 func (r remover) announceStop(v membership.View) *actor.Latch {
 	var reachable []string
-	for _, n := range membership.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {
+	for _, n := range gossip.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {
 		if r.guard != nil {
 			r.c.refTo(n, daemonPath).Tell(removal.Report{From: r.c.self, Subject: r.c.self, Stopping: true})
 		}

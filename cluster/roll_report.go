@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -157,7 +158,7 @@ func (r *rollReporter) explainNoInvitation() string {
 // observe notes the messages of the daemon that show why an invitation has had no effect.
 func (r *rollReporter) observe(ctx *actor.Context, message any) {
 	switch m := message.(type) {
-	case membership.Invite:
+	case gossip.Invite:
 		r.inviter = m.From.Addr
 	case component.ConnectionRefused:
 		r.obstacle = cmp.Or(r.obstacle, fmt.Sprintf("this node has refused a connection from %s: %s", m.Peer, m.Why))

@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // SubscribeOption is an option of [Cluster.Subscribe] and [Cluster.Events].
@@ -29,7 +30,7 @@ func applyOptions(opts []SubscribeOption) (b subscribeOptions) {
 // of returns the first events of a subscription that begins with view v.
 func (b subscribeOptions) of(v membership.View) []membership.Event {
 	if b.events {
-		return membership.Diff(membership.ViewOf(membership.State{}, v.Self), v)
+		return gossip.Diff(membership.ViewOf(membership.State{}, v.Self), v)
 	}
 	return []membership.Event{membership.Snapshot{View: v}}
 }

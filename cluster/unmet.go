@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -97,7 +98,7 @@ func (u *unmetNodes) receive(ctx *actor.Context, v membership.View, others []mem
 		}
 		f := unmetFacts{watched: n.IsWatched(), seesAll: seesAll}
 		_, f.member = v.Member(n.Node)
-		f.buried = v.Buried(n.Node) || slices.ContainsFunc(others, func(z membership.Zone) bool { return z.State.Buried(n.Node) })
+		f.buried = gossip.StateOf(v.State).Buried(n.Node) || slices.ContainsFunc(others, func(z membership.Zone) bool { return gossip.StateOf(z.State).Buried(n.Node) })
 		var verdict unmetVerdict
 		n.silence, verdict = n.silence.judge(ctx.Now(), f)
 		switch verdict {

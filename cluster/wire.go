@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/internal/zones/crossing"
 )
@@ -44,11 +45,11 @@ type heartbeatAck struct {
 func register(reg *codec.Registry, zones bool) error {
 	var inZones error
 	if zones {
-		inZones = errors.Join(membership.RegisterZones(reg), crossing.Register(reg))
+		inZones = errors.Join(gossip.RegisterZones(reg), crossing.Register(reg))
 	}
 	return errors.Join(
 		inZones,
-		membership.Register(reg),
+		gossip.Register(reg),
 		admission.Register(reg),
 		removal.Register(reg),
 		proof.Register(reg),

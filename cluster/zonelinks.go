@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 const (
@@ -72,7 +73,7 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 		}
 		var witnesses []membership.Node
 		if silent {
-			witnesses = zone.View().Observers("")
+			witnesses = gossip.Observers(zone.View(), "")
 		}
 		for _, m := range zone.State.Members() {
 			link, watched := z.links[m.Node]

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // zoneGiveUpAfter is the default of remote.Config.GiveUpAfter in a cluster with zones: how long a
@@ -25,8 +26,8 @@ func (c Config) scope(name string) string {
 	return name + "." + c.Zone
 }
 
-func (c Config) zoneTable(self membership.Node) membership.ZoneConfig {
-	return membership.ZoneConfig{Self: self, Zone: c.Zone, Contacts: c.OtherZones}
+func (c Config) zoneTable(self membership.Node) gossip.ZoneConfig {
+	return gossip.ZoneConfig{Self: self, Zone: c.Zone, Contacts: c.OtherZones}
 }
 
 func (c *Cluster) emptyView() membership.View {

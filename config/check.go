@@ -15,6 +15,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -61,9 +63,9 @@ func validateCluster(c cluster.Config) error {
 	m.Self, m.Cluster, m.Rand = membership.Node{Addr: "localhost:1", UID: 1}, "x", rand.New(rand.NewPCG(1, 1))
 	m.Cluster = cmp.Or(c.Name, m.Cluster)
 	wire := remote.Config{Listen: c.Listen, Advertise: c.Advertise, Cluster: c.Name}
-	errs := []error{c.Validate(), m.Validate(), wire.Validate(), validateListen(c.Listen)}
+	errs := []error{c.Validate(), gossip.Validate(m), wire.Validate(), validateListen(c.Listen)}
 	for _, seed := range c.Seeds {
-		if _, _, err := net.SplitHostPort(seed); err != nil && membership.ValidAddr(seed) == nil {
+		if _, _, err := net.SplitHostPort(seed); err != nil && memberdata.ValidAddr(seed) == nil {
 			errs = append(errs, fmt.Errorf("Seeds: %w; write host:port, and an IPv6 address in brackets", err))
 		}
 	}

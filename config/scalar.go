@@ -18,7 +18,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
@@ -68,7 +68,7 @@ func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 		return "", errors.New("want the path of a file, not its content")
 	case addresses[d.field.name]:
 		return setting.Address(s), nil
-	case d.field.name == "cluster.Config.AppVersion" && membership.ValidVersion(s) != nil && strings.IndexAny(s, "vV") == 0:
+	case d.field.name == "cluster.Config.AppVersion" && memberdata.ValidVersion(s) != nil && strings.IndexAny(s, "vV") == 0:
 		return s[1:], nil
 	}
 	return s, nil

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/persistence"
@@ -103,7 +103,7 @@ func (c Config) Validate() error {
 		return fmt.Errorf("Listen: %w", httpserver.ListenError{Cause: err})
 	}
 	if c.Advertise != "" {
-		if err := membership.ValidAddr(c.Advertise); err != nil {
+		if err := memberdata.ValidAddr(c.Advertise); err != nil {
 			return fmt.Errorf("Advertise: %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
@@ -111,7 +112,7 @@ func domainEventsOf(cl *cluster.Cluster, e membership.Event, first bool) []admin
 		all = slices.Insert(all, 0, adminapi.DomainEvent{Type: "ClusterShuttingDown", Text: plain.Text})
 	case membership.Snapshot:
 		if first {
-			for _, initial := range membership.Diff(membership.ViewOf(membership.State{}, e.View.Self), e.View) {
+			for _, initial := range gossip.Diff(membership.ViewOf(membership.State{}, e.View.Self), e.View) {
 				all = append(all, domainEventsOf(cl, initial, false)...)
 			}
 		}

@@ -11,12 +11,12 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/readers/reading"
@@ -128,7 +128,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if entities.Remember == nil {
 		entities.Remember = remember.New(t.journal)
 	}
-	removed := func() []membership.Tombstone { return t.cluster.State().Tombstones() }
+	removed := func() []gossip.Tombstone { return gossip.StateOf(t.cluster.State().State).Tombstones() }
 	ledger, err := erasures.Open(t.sys, erasures.Kind{Name: kind, Journal: t.journal, Removed: removed})
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/replicas"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -31,7 +31,7 @@ func (e *engine) describeForReplicas(newEntity receiverFactory) *replicas.Entity
 			id, err := url.PathUnescape(name)
 			return id, inRegion && inShard && !strings.Contains(name, "/") && err == nil
 		},
-		Removed: func() []membership.Tombstone { return e.cluster.State().Tombstones() },
+		Removed: func() []gossip.Tombstone { return gossip.StateOf(e.cluster.State().State).Tombstones() },
 		Sample:  sync.OnceValue(func() replicas.Replica { return e.sampleReplica(newEntity) }),
 	}
 }

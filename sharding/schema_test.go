@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -30,7 +30,7 @@ func TestOwnMessagesKeepTheirSchemaAndNeedPermissionsUnlessHarmless(t *testing.T
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(context.Background())) }()
 	reg := sys.Registry()
-	require.NoError(t, membership.Register(reg))
+	require.NoError(t, gossip.Register(reg))
 	require.NoError(t, router.Register(reg))
 	require.NoError(t, sharding.Register(reg))
 	was, err := os.ReadFile("testdata/messages.schema") // schema of the last release; additions since then are allowed

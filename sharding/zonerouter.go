@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/zones/crossing"
 	"github.com/troupe-go/troupe/sharding/internal/host"
@@ -233,7 +234,7 @@ func (z *zoneRouter) entrance(slot zoneSlot) (none membership.Node, _ error) {
 	}
 	view, _ := z.cluster.State().InZone(zone)
 	key := slot.key
-	first, known := view.Entrance(z.config.Role, key)
+	first, known := gossip.Entrance(view, z.config.Role, key)
 	switch {
 	case known:
 	case z.sys.Clock().Now().Before(z.waitUntil):
@@ -269,7 +270,7 @@ func (z *zoneRouter) entrance(slot zoneSlot) (none membership.Node, _ error) {
 			return n, nil
 		}
 		key++
-		n, _ = view.Entrance(z.config.Role, key)
+		n, _ = gossip.Entrance(view, z.config.Role, key)
 		if n == first {
 			return none, fmt.Errorf("no node of zone %q has started sharding %q", zone, z.name)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/internal/zones/crossing"
@@ -81,7 +82,7 @@ func (p *zoneProxy) Explain(any) ref.Explanation {
 // is known.
 func (p *zoneProxy) oldest() (membership.Node, bool) {
 	v, _ := p.cluster.State().InZone(p.cfg.Zone)
-	return v.Entrance(p.cfg.Role, 0)
+	return gossip.Entrance(v, p.cfg.Role, 0)
 }
 
 // enter returns the entrance through which to send one message, or nil if none is known. It

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -153,7 +154,7 @@ func TestABurstOfAnotherZoneWaitsForTheEndOfAHandOver(t *testing.T) {
 		far := w.Open("far:1")
 		enteredAt := func(addr string) bool {
 			eu, _ := far.State().InZone("eu")
-			n, _ := eu.Entrance("work", 0)
+			n, _ := gossip.Entrance(eu, "work", 0)
 			return n.Addr == addr && len(eu.Members()) == 2
 		}
 		w.Until("far knows the zone", 10*time.Second, func() bool { return enteredAt("a:1") })

@@ -8,16 +8,17 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
-// gossip is a network of membership cores and nothing else. It measures the cost of one
+// gossipNet is a network of membership cores and nothing else. It measures the cost of one
 // change in clusters that are too large for the whole stack. Messages take up to two
 // milliseconds; their sizes are those on the wire, including what remoting adds.
-type gossip struct {
+type gossipNet struct {
 	now   time.Time
 	rand  *rand.Rand
 	reg   *codec.Registry
-	cores []*membership.Core
+	cores []*gossip.Core
 	nodes []membership.Node
 	at    map[membership.Node]int
 	queue deliveries
@@ -30,7 +31,7 @@ type delivery struct {
 	at  time.Time
 	seq int
 	to  int
-	msg membership.Message // nil for a tick
+	msg gossip.Message // nil for a tick
 }
 
 type deliveries []delivery
@@ -49,46 +50,46 @@ func (h *deliveries) Pop() any {
 }
 
 // newGossip creates a converged cluster of n members.
-func newGossip(seed uint64, n int) (*gossip, error) {
-	g := &gossip{now: time.Unix(1_700_000_000, 0), rand: rand.New(rand.NewPCG(seed, 1)), reg: codec.NewRegistry(),
+func newGossip(seed uint64, n int) (*gossipNet, error) {
+	g := &gossipNet{now: time.Unix(1_700_000_000, 0), rand: rand.New(rand.NewPCG(seed, 1)), reg: codec.NewRegistry(),
 		at: map[membership.Node]int{}, views: make([]membership.View, n)}
-	if err := membership.Register(g.reg); err != nil {
+	if err := gossip.Register(g.reg); err != nil {
 		return nil, err
 	}
-	var members []membership.Member
+	var members []gossip.Member
 	for i := range n {
 		node := membership.Node{Addr: fmt.Sprintf("10.0.%d.%d:2551", i/256, i%256), UID: g.rand.Uint64() | 1}
-		core, err := membership.New(membership.Config{Self: node, Cluster: "shop", Rand: rand.New(rand.NewPCG(seed, uint64(i)))})
+		core, err := gossip.New(membership.Config{Self: node, Cluster: "shop", Rand: rand.New(rand.NewPCG(seed, uint64(i)))})
 		if err != nil {
 			return nil, err
 		}
 		g.cores, g.nodes = append(g.cores, core), append(g.nodes, node)
 		g.at[node] = i
-		members = append(members, membership.Member{Node: node, Status: membership.Up, UpNumber: uint64(i + 1)})
+		members = append(members, gossip.Member{Node: node, Status: membership.Up, UpNumber: uint64(i + 1)})
 	}
-	state := membership.Assemble(g.now.UnixNano(), members)
+	state := gossip.Assemble(g.now.UnixNano(), members)
 	for i := range n {
 		host := g.nodes[(i+1)%n]
-		g.step(i, membership.JoinNode{Addr: host.Addr})
-		g.step(i, membership.Received{Message: membership.InitJoinAck{From: host, Cluster: "shop"}})
-		g.step(i, membership.Received{Message: membership.Welcome{From: host, To: g.nodes[i], State: state}})
+		g.step(i, gossip.JoinNode{Addr: host.Addr})
+		g.step(i, gossip.Received{Message: gossip.InitJoinAck{From: host, Cluster: "shop"}})
+		g.step(i, gossip.Received{Message: gossip.Welcome{From: host, To: g.nodes[i], State: state}})
 	}
 	g.run(3 * time.Second)
 	g.bytes = 0
 	return g, nil
 }
 
-func (g *gossip) push(d delivery) {
+func (g *gossipNet) push(d delivery) {
 	d.seq = g.rand.IntN(1 << 30)
 	heap.Push(&g.queue, d)
 }
 
-func (g *gossip) step(i int, in membership.Input) {
+func (g *gossipNet) step(i int, in gossip.Input) {
 	for _, e := range g.cores[i].Step(g.now, in) {
 		switch e := e.(type) {
-		case membership.Send:
+		case gossip.Send:
 			g.send(e)
-		case membership.Changed:
+		case gossip.Changed:
 			g.views[i] = e.View
 		}
 	}
@@ -97,7 +98,7 @@ func (g *gossip) step(i int, in membership.Input) {
 	}
 }
 
-func (g *gossip) send(e membership.Send) {
+func (g *gossipNet) send(e gossip.Send) {
 	typ, err := g.reg.Of(e.Message)
 	if err != nil {
 		return
@@ -110,28 +111,28 @@ func (g *gossip) send(e membership.Send) {
 	// Count the frame, flags, uid, path, id and name that remoting adds.
 	g.bytes += 5 + 1 + 8 + 1 + len("/system/cluster") + 1 + 1 + len(typ.Name()) + len(body)
 	if msg, err := typ.Decode(codec.Scope{}, body); err == nil {
-		g.push(delivery{g.now.Add(time.Duration(g.rand.IntN(2000)) * time.Microsecond), 0, to, msg.(membership.Message)})
+		g.push(delivery{g.now.Add(time.Duration(g.rand.IntN(2000)) * time.Microsecond), 0, to, msg.(gossip.Message)})
 	}
 }
 
-func (g *gossip) next() {
+func (g *gossipNet) next() {
 	d := heap.Pop(&g.queue).(delivery)
 	g.now = d.at
 	if d.msg != nil {
-		g.step(d.to, membership.Received{Message: d.msg})
+		g.step(d.to, gossip.Received{Message: d.msg})
 	} else if next := g.cores[d.to].Next(); !next.IsZero() && !next.After(g.now) {
-		g.step(d.to, membership.Tick{})
+		g.step(d.to, gossip.Tick{})
 	}
 }
 
-func (g *gossip) run(d time.Duration) {
+func (g *gossipNet) run(d time.Duration) {
 	for end := g.now.Add(d); len(g.queue) > 0 && !g.queue[0].at.After(end); {
 		g.next()
 	}
 }
 
 // until runs until the views of all nodes meet the condition, for at most a minute.
-func (g *gossip) until(so func(v membership.View) bool) time.Duration {
+func (g *gossipNet) until(so func(v membership.View) bool) time.Duration {
 	began := g.now
 	for i := 0; i < len(g.cores) && len(g.queue) > 0 && g.now.Sub(began) < time.Minute; {
 		if so(g.views[i]) {
@@ -162,7 +163,7 @@ func spread(seed uint64, n int) (spreading, error) {
 	g.bytes = 0
 	began := g.now
 	accused := g.nodes[n-1]
-	g.step(1, membership.Observed{Unreachable: []membership.Node{accused}})
+	g.step(1, gossip.Observed{Unreachable: []membership.Node{accused}})
 	out.have = g.until(func(v membership.View) bool { return v.Reachability().Worst(accused) != membership.Reachable })
 	g.until(func(v membership.View) bool { return len(v.SeenBy()) == n })
 	out.know, out.bytes = g.now.Sub(began), g.bytes/n

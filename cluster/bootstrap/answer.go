@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 )
 
 // Path is the URL path at which a node answers bootstrap probes. Akka Management uses the same
@@ -56,7 +57,7 @@ func (b *Bootstrap) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// Record the prober's contact point. This is how nodes learn of each other when their lookups
 	// are incomplete.
-	if from := r.URL.Query().Get("from"); membership.ValidAddr(from) == nil && !b.settled() {
+	if from := r.URL.Query().Get("from"); memberdata.ValidAddr(from) == nil && !b.settled() {
 		b.discoverer.Tell(askedBy{from})
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -110,7 +111,7 @@ func (a answerBody) answer() (core.Answer, error) {
 		out.Seeds = append(out.Seeds, seed)
 	}
 	for _, p := range a.ContactPoints {
-		if membership.ValidAddr(p) == nil {
+		if memberdata.ValidAddr(p) == nil {
 			out.Points = append(out.Points, p)
 		}
 	}
@@ -121,7 +122,7 @@ func (a answerBody) answer() (core.Answer, error) {
 func parseNode(name string) (cluster, addr string, err error) {
 	_, rest, _ := strings.Cut(name, "://")
 	cluster, addr, _ = strings.Cut(rest, "@")
-	if err := membership.ValidAddr(addr); err != nil {
+	if err := memberdata.ValidAddr(addr); err != nil {
 		return "", "", fmt.Errorf("its answer names no node: %w", err)
 	}
 	return cluster, addr, nil

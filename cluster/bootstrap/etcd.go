@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
@@ -49,7 +49,7 @@ func (e *Etcd) ContactPoints(ctx context.Context) ([]string, error) {
 	var all []string
 	for _, pair := range found {
 		addr := strings.TrimSpace(string(pair.Value))
-		if err := membership.ValidAddr(addr); err != nil {
+		if err := memberdata.ValidAddr(addr); err != nil {
 			return nil, fmt.Errorf("etcd: key %s: %w", pair.Key, err)
 		}
 		all = append(all, addr)

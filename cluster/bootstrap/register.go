@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
@@ -34,7 +34,7 @@ func (e *Etcd) Register(sys *actor.System, contactPoint string) error {
 }
 
 func (e *Etcd) register(sys *actor.System, contactPoint string) error {
-	if err := membership.ValidAddr(contactPoint); err != nil {
+	if err := memberdata.ValidAddr(contactPoint); err != nil {
 		return err
 	}
 	client, err := e.connect()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // surveyEvery is the interval between surveys. In a survey, the leader probes all contact points to
@@ -35,7 +35,7 @@ func (s *discoverer) survey(ctx *actor.Context) {
 			return s.b.ask(work, addr, "")
 		}, func(a core.Answer, err error) {
 			if _, known := cl.State().Member(a.Node); err == nil && a.Member && a.Cluster == cl.Scope() && !known {
-				cl.AdminRef(cl.Self().Addr).PID().Tell(membership.Discovered{Node: a.Node})
+				cl.AdminRef(cl.Self().Addr).PID().Tell(gossip.Discovered{Node: a.Node})
 			}
 		})
 	}

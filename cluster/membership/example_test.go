@@ -2,50 +2,27 @@ package membership_test
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// A node that is the only seed forms a cluster, and leaves it.
+// A program gets its view from cluster.Cluster.State. This one is assembled, as in a test: a can't
+// reach b, which is the oldest member.
 func Example() {
-	addr := "10.0.0.1:2551"
-	core, err := membership.New(membership.Config{
-		Self:    membership.Node{Addr: addr, UID: 0xa3f0},
-		Cluster: "shop",
-		Seeds:   []string{addr},
-		Rand:    rand.New(rand.NewPCG(1, 2)),
+	a, b := membership.Node{Addr: "10.0.0.1:2551", UID: 0xa3f0}, membership.Node{Addr: "10.0.0.2:2551", UID: 0x17}
+	state := membership.Assemble(1, []membership.Member{
+		{Node: a, Status: membership.Up, UpNumber: 2},
+		{Node: b, Status: membership.Up, UpNumber: 1},
+	}, [2]membership.Node{a, b})
+	view := membership.ViewOf(state, a)
 
-		ListenFor: -1, // there is no other node
-	})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	now := time.Unix(1_700_000_000, 0)
-	for _, in := range []membership.Input{
-		membership.Start{}, membership.Leave{Addr: addr}, membership.ExitDone{},
-	} {
-		for _, e := range core.Step(now, in) {
-			switch e := e.(type) {
-			case membership.Changed:
-				for _, ev := range e.Events {
-					fmt.Println(ev)
-				}
-			case membership.ExitStarted:
-				fmt.Println("handing over")
-			case membership.Shutdown:
-				fmt.Println("shut down:", e.Reason)
-			}
-		}
-	}
+	leader, _ := view.Leader()
+	oldest, _ := view.Oldest("")
+	fmt.Println("leader:", leader)
+	fmt.Println("oldest:", oldest)
+	fmt.Println("unreachable:", view.Unreachable())
 	// Output:
-	// joined 10.0.0.1:2551#a3f0
-	// leader 10.0.0.1:2551#a3f0
-	// up 10.0.0.1:2551#a3f0
-	// left 10.0.0.1:2551#a3f0
-	// exited 10.0.0.1:2551#a3f0
-	// handing over
-	// shut down: left
+	// leader: 10.0.0.1:2551#a3f0 up
+	// oldest: 10.0.0.2:2551#17 up
+	// unreachable: [10.0.0.2:2551#17 up]
 }

@@ -8,34 +8,28 @@ type View struct {
 	State
 	// Self is the node whose view it is.
 	Self Node
-	// confirmed lists the members that have reported that they have finished exiting. They are
-	// still in the state, but are ignored for convergence and can't be the leader.
-	confirmed []Node
 	// accusations holds the reports of unreachability that are still relevant; see
-	// [State.accusations]. worst[i] is the worst status that they report for the i-th member, and
-	// worst is nil if there are no reports. Both are cached, because they are read far more often
-	// than the state changes.
+	// [State.accusations]. They are cached, because they are read far more often than the state
+	// changes.
 	accusations []Record
-	worst       []ReachStatus
 	// zone is the name of this node's own zone, and zones describes the other zones.
 	zone  string
 	zones []Zone
 }
 
-// ViewOf returns self's view of s.
-func ViewOf(s State, self Node) View { return newView(s, self, nil) }
-
-func newView(s State, self Node, confirmed []Node) View {
-	v := View{State: s, Self: self, confirmed: confirmed, accusations: s.accusations()}
+// ViewOf returns self's view of s. Use it with [Assemble] to test code that takes a view.
+func ViewOf(s State, self Node) View {
+	v := View{State: s, Self: self, accusations: s.accusations()}
 	if len(v.accusations) == 0 {
 		return v
 	}
-	v.worst = make([]ReachStatus, len(s.members))
+	worst := make([]ReachStatus, len(s.Members()))
 	for _, r := range v.accusations {
 		if i, ok := s.find(r.Subject); ok {
-			v.worst[i] = max(v.worst[i], r.Status)
+			worst[i] = max(worst[i], r.Status)
 		}
 	}
+	v.lists().Worst = worst
 	return v
 }
 
@@ -50,13 +44,13 @@ func (v View) SelfMember() Member {
 }
 
 // done reports whether the member n has confirmed that it has finished exiting.
-func (v View) done(n Node) bool { return slices.Contains(v.confirmed, n) }
+func (v View) done(n Node) bool { return slices.Contains(v.lists().Confirmed, n) }
 
 // accusations returns the reports of unreachability that are still relevant. It omits reports by
 // downed members and by unreachable Exiting members. Those members will never withdraw their
 // reports, which would otherwise block convergence.
 func (s State) accusations() []Record {
-	records := without(s.reach.records, func(r Record) bool {
+	records := without(s.lists().Records, func(r Record) bool {
 		m, ok := s.Member(r.Observer)
 		return ok && m.Status == Down
 	})
@@ -78,16 +72,19 @@ func without(records []Record, drop func(Record) bool) []Record {
 
 // reaches reports whether the i-th member is reachable, meaning that v.accusations contains no
 // report about it.
-func (v View) reaches(i int) bool { return v.worst == nil || v.worst[i] == Reachable }
+func (v View) reaches(i int) bool {
+	worst := v.lists().Worst
+	return worst == nil || worst[i] == Reachable
+}
 
 // Unreachable returns the members that some member reports as unreachable, ordered by node. Reports
 // by downed members are ignored, and v.Self is never in the result.
 func (v View) Unreachable() []Member {
-	if v.worst == nil {
+	if len(v.accusations) == 0 {
 		return nil
 	}
 	var out []Member
-	for i, m := range v.members {
+	for i, m := range v.Members() {
 		if m.Node != v.Self && !v.reaches(i) {
 			out = append(out, m)
 		}
@@ -119,8 +116,8 @@ func (v View) Converged() bool {
 			return false
 		}
 	}
-	noneActive := !slices.ContainsFunc(v.members, Member.isActive)
-	for i, m := range v.members {
+	noneActive := !slices.ContainsFunc(v.Members(), Member.isActive)
+	for i, m := range v.Members() {
 		must := m.isActive() || noneActive && m.Status != Down && (m.Node == v.Self || v.reaches(i))
 		if must && !v.Seen(m.Node) && !v.done(m.Node) {
 			return false
@@ -140,7 +137,7 @@ func (v View) Leader() (Member, bool) { return v.RoleLeader("") }
 // RoleLeader is like Leader, but only considers members with the role.
 func (v View) RoleLeader(role string) (Member, bool) {
 	var best Member
-	for i, m := range v.members {
+	for i, m := range v.Members() {
 		switch {
 		case !m.HasRole(role) || m.Status == Down || v.done(m.Node):
 		case m.Node != v.Self && !v.reaches(i):
@@ -182,4 +179,16 @@ func (v View) Oldest(role string) (Member, bool) {
 // oldest first.
 func (v View) ByAge(role string) []Member {
 	return v.byAge(func(m Member) bool { return m.HasRole(role) && m.UpNumber > 0 && m.Status != Down })
+}
+
+// byAge returns the members for which keep is true, oldest first.
+func (s State) byAge(keep func(Member) bool) []Member {
+	var out []Member
+	for _, m := range s.Members() {
+		if keep(m) {
+			out = append(out, m)
+		}
+	}
+	slices.SortFunc(out, CompareAge)
+	return out
 }

@@ -23,21 +23,6 @@ type Zone struct {
 // View returns a view of the zone's membership state. The view's Self is the zero Node.
 func (z Zone) View() View { return ViewOf(z.State, Node{}) }
 
-// maxZoneSize is the maximum length of the name of a zone in bytes.
-const maxZoneSize = 63
-
-// ValidZone returns an error if name isn't empty and doesn't consist of 1 to 63 letters,
-// digits, - and _.
-func ValidZone(name string) error {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_'
-	}
-	if len(name) > maxZoneSize || slices.ContainsFunc([]rune(name), func(r rune) bool { return !plain(r) }) {
-		return fmt.Errorf("zone %.80q: want at most %d letters, digits, - and _", name, maxZoneSize)
-	}
-	return nil
-}
-
 // WithZones returns a copy of v in which [View.Zone] returns own and [View.Zones] returns others.
 func (v View) WithZones(own string, others []Zone) View {
 	v.zone, v.zones = own, others
@@ -98,42 +83,4 @@ func zoneText(name string) string {
 		return "default zone"
 	}
 	return "zone " + name
-}
-
-// maxObservers is the number of members in each zone that poll the other zones for their membership
-// state.
-const maxObservers = 5
-
-// Observers returns the five oldest members that have the role ("" for all), have become Up, are
-// reachable, and are neither Exiting nor Down, oldest first. These members communicate with the
-// other zones.
-func (v View) Observers(role string) []Node {
-	unreachable := v.Unreachable()
-	var out []Node
-	for _, m := range v.ByAge(role) {
-		if m.Status < Exiting && !containsNode(unreachable, m.Node) && len(out) < maxObservers {
-			out = append(out, m.Node)
-		}
-	}
-	return out
-}
-
-// Entrance selects a member to receive messages from other zones, or returns false if none is
-// eligible. A member is eligible if it has the role ("" for all), is Up, and is reachable within
-// its zone. Different values of key spread over all eligible members. Key 0 selects the oldest,
-// which runs the singletons.
-func (v View) Entrance(role string, key uint64) (Node, bool) {
-	var open []Member
-	for i, m := range v.members {
-		if m.HasRole(role) && m.Status.IsUp() && v.reaches(i) {
-			open = append(open, m)
-		}
-	}
-	if len(open) == 0 {
-		return Node{}, false
-	}
-	if key == 0 {
-		return slices.MinFunc(open, CompareAge).Node, true
-	}
-	return open[key%uint64(len(open))].Node, true
 }

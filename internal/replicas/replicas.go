@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
@@ -23,7 +23,7 @@ type EntityType struct {
 	// IDOf returns the id of the entity whose actor is pid, or false if pid is another actor.
 	IDOf func(pid actor.PID) (string, bool)
 	// Removed returns the tombstones of the zone's former members.
-	Removed func() []membership.Tombstone
+	Removed func() []gossip.Tombstone
 	// Sample returns a replica that the type's factory has created for a placeholder id, and that
 	// never runs. It returns nil if the factory creates something else for that id, or panics.
 	Sample func() Replica

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -133,7 +133,7 @@ func (cs *Components) StartType(kind erasures.Kind, hosts bool, entities reflect
 	}
 	var ledger *erasures.Ledger
 	if kind.Journal != nil && hosts {
-		kind.Removed = func() []membership.Tombstone { return cs.cluster.State().Tombstones() }
+		kind.Removed = func() []gossip.Tombstone { return gossip.StateOf(cs.cluster.State().State).Tombstones() }
 		if ledger, err = erasures.Open(cs.sys, kind); err != nil {
 			return err
 		}

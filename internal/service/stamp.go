@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/fencing"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -32,7 +33,7 @@ func (st *Storage) checkStamp(cl *cluster.Cluster, fail func(error), stamp uint6
 	if !st.exclusive || created == 0 {
 		return
 	}
-	cl.AdminRef(cl.Self().Addr).PID().Tell(membership.JournalRead{Stamp: int64(min(stamp, math.MaxInt64)), Setting: st.journalKey})
+	cl.AdminRef(cl.Self().Addr).PID().Tell(gossip.JournalRead{Stamp: int64(min(stamp, math.MaxInt64)), Setting: st.journalKey})
 	if stamp > created {
 		fail(fmt.Errorf("%w: the journal has seen a cluster that is %v newer than this one: restart the node; "+
 			"if this error repeats, stop all nodes and start them again, with a first seed that has the store", persistence.ErrFenced, time.Duration(stamp-created)))

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/doubling"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -47,8 +47,8 @@ type sweeper struct {
 	*backlog
 	jitter    *rand.Rand
 	queues    [retryQueue + 1]queueState
-	removed   []membership.Tombstone // the zone's former members at the last adoption
-	adoptedAt time.Time              // when the sweeper last took responsibility for all records
+	removed   []gossip.Tombstone // the zone's former members at the last adoption
+	adoptedAt time.Time          // when the sweeper last took responsibility for all records
 }
 
 // queueState is a sweeper's knowledge of one queue.

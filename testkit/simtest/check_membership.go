@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // Membership is a [Checker] for the nodes' views of the cluster. It checks these invariants:
@@ -207,26 +208,27 @@ func (m *Membership) sample(_ *viewHistory, v membership.View) error {
 	if m.count%everyNth != 0 {
 		return nil
 	}
-	body := stateBytes(v.State)
+	state, last := gossip.StateOf(v.State), gossip.StateOf(m.last.State)
+	body := stateBytes(state)
 	// A member has an address, eleven numbers and roles; a record four numbers.
-	if most := 64 + 128*len(v.Members()) + 16*len(v.Reachability().Records()) + 64*len(v.Tombstones()) + 70*len(v.Roles()); len(body) > most {
+	if most := 64 + 128*len(v.Members()) + 16*len(v.Reachability().Records()) + 64*len(state.Tombstones()) + 70*len(v.Roles()); len(body) > most {
 		return fmt.Errorf("MB-7: %d bytes for %d members, at most %d are accounted for", len(body), len(v.Members()), most)
 	}
 	if m.last.Created != v.Created {
 		return nil
 	}
-	merged := membership.Merge(v.State, m.last.State)
-	if !bytes.Equal(stateBytes(merged), stateBytes(membership.Merge(m.last.State, v.State))) {
+	merged := gossip.Merge(state, last)
+	if !bytes.Equal(stateBytes(merged), stateBytes(gossip.Merge(last, state))) {
 		return fmt.Errorf("MB-5: the order of the merge matters for %v and %v", v.Members(), m.last.Members())
 	}
-	if !bytes.Equal(stateBytes(membership.Merge(merged, v.State)), stateBytes(merged)) {
+	if !bytes.Equal(stateBytes(gossip.Merge(merged, state)), stateBytes(merged)) {
 		return fmt.Errorf("MB-5: a view merged twice adds to %v", v.Members())
 	}
 	return nil
 }
 
-func stateBytes(s membership.State) []byte {
-	b, err := membership.Gossip{State: s}.AppendWire(codec.Scope{}, nil)
+func stateBytes(s gossip.State) []byte {
+	b, err := gossip.Gossip{State: s}.AppendWire(codec.Scope{}, nil)
 	if err != nil {
 		return nil
 	}
@@ -239,8 +241,8 @@ func (m *Membership) relations(_ *viewHistory, v membership.View) error {
 			return fmt.Errorf("MB-6: %v has seen the state and is no member", n)
 		}
 	}
-	if len(v.Members()) < v.Clock().Len() {
-		return fmt.Errorf("MB-6: a clock of %d nodes for %d members", v.Clock().Len(), len(v.Members()))
+	if clock := gossip.StateOf(v.State).Clock(); len(v.Members()) < clock.Len() {
+		return fmt.Errorf("MB-6: a clock of %d nodes for %d members", clock.Len(), len(v.Members()))
 	}
 	for _, r := range v.Reachability().Records() {
 		_, observer := v.Member(r.Observer)

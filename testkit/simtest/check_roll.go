@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 const (
@@ -139,7 +140,7 @@ func (m *Membership) followRoll(p *process) error {
 				return
 			}
 			stamp := disk.stamps[p.roll.Owner]
-			cl.AdminRef(cl.Self().Addr).PID().Tell(membership.JournalRead{Stamp: stamp})
+			cl.AdminRef(cl.Self().Addr).PID().Tell(gossip.JournalRead{Stamp: stamp})
 			if stamp > cl.State().Created {
 				p.sys.BeginStop("the journal has seen a newer cluster")
 			}

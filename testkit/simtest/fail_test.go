@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -271,7 +272,7 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 	require.ErrorContains(t, m.oneCluster(w, view), "MB-9")
 
 	up := func(created int64, n membership.Node, number uint64) membership.View {
-		return membership.ViewOf(membership.Assemble(created, []membership.Member{{Node: n, Status: membership.Up, UpNumber: number}}), n)
+		return gossip.ViewOf(gossip.Assemble(created, []gossip.Member{{Node: n, Status: membership.Up, UpNumber: number}}), n).View
 	}
 	fresh := func() *viewHistory {
 		return &viewHistory{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}

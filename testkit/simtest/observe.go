@@ -15,8 +15,8 @@ import (
 
 // frequent lists the type name prefixes of routine protocol messages, such as heartbeats. They are
 // omitted from the timeline unless the failure names something to filter by.
-var frequent = []string{"cluster.heartbeat", "cluster.confirm", "cluster.beatDue", "cluster.reapDue", "cluster.tick", "membership.Digest", "membership.Seen",
-	"membership.Gossip", "membership.Delta", "membership.Recent", "singleton.tick", "sharding.tick", "cluster.viewChanged", "cluster.Change"}
+var frequent = []string{"cluster.heartbeat", "cluster.confirm", "cluster.beatDue", "cluster.reapDue", "cluster.tick", "gossip.Digest", "gossip.Seen",
+	"gossip.Gossip", "gossip.Delta", "gossip.Recent", "singleton.tick", "sharding.tick", "cluster.viewChanged", "cluster.Change"}
 
 // delivers adds the message s, which is about to be delivered in p, to the failure report's
 // timeline. It omits Troupe's internal messages that don't mention the subject of the failure or,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 const (
@@ -54,7 +55,7 @@ func (g *Gate) Step(now time.Time, v membership.View, m Application) (roster Ros
 // the outcome of an earlier join request, and needs no new check.
 func isKnown(v membership.View, applicant membership.Node) bool {
 	_, member := v.Member(applicant)
-	return member || v.Buried(applicant)
+	return member || gossip.StateOf(v.State).Buried(applicant)
 }
 
 // required returns the members that an applicant must reach, in the order of [compareGates]. It

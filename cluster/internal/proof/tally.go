@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // Settings configure a [Tally].
@@ -160,7 +161,7 @@ func (t *Tally) receive(now time.Time, m Notice) {
 		return
 	}
 	if t.status(m.Subject) == membership.Removed {
-		if m.Proven && t.view.Buried(m.Subject) { // the gossip about the removal arrived first
+		if m.Proven && gossip.StateOf(t.view.State).Buried(m.Subject) { // the gossip about the removal arrived first
 			t.effects = append(t.effects, Proven{m.Subject})
 		}
 		return
@@ -209,7 +210,7 @@ func (t *Tally) subjectOf(n membership.Node) *subject {
 	// monitors.
 	ring := membership.Assemble(t.view.Created, t.view.Members())
 	for _, m := range t.view.Members() {
-		if slices.Contains(membership.HeartbeatTargets(membership.ViewOf(ring, m.Node), t.MonitoredBy), n) {
+		if slices.Contains(gossip.HeartbeatTargets(membership.ViewOf(ring, m.Node), t.MonitoredBy), n) {
 			s.monitors = append(s.monitors, m.Node)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 )
 
 // The protocol stores three lease.Record values in the journal's lease store, so it needs no
@@ -61,7 +62,7 @@ func encodeNode(n membership.Node) string { return n.Addr + "#" + strconv.Format
 func decodeNode(word string) (_ membership.Node, ok bool) {
 	addr, digits, _ := strings.Cut(word, "#")
 	uid, err := strconv.ParseUint(digits, 36, 64)
-	return membership.Node{Addr: addr, UID: uid}, err == nil && uid != 0 && membership.ValidAddr(addr) == nil
+	return membership.Node{Addr: addr, UID: uid}, err == nil && uid != 0 && memberdata.ValidAddr(addr) == nil
 }
 
 // entryOf returns the six characters that stand for an address on the roll.

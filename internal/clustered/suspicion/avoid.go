@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // Avoided returns the members of v to which this node shouldn't send work that any member could do.
@@ -18,7 +19,7 @@ import (
 func (s Set) Avoided(v membership.View, monitoredBy int) (avoided Set) {
 	for _, m := range v.Unreachable() {
 		reporters := v.AccusedBy(m.Node)
-		monitors := min(cmp.Or(monitoredBy, membership.MonitoredBy), len(v.Members())-1)
+		monitors := min(cmp.Or(monitoredBy, gossip.MonitoredBy), len(v.Members())-1)
 		if s.Has(m.Node) || slices.Contains(reporters, v.Self) || len(reporters) > max(1, monitors/2) ||
 			v.Reachability().Worst(m.Node) == membership.Terminated {
 			avoided = append(avoided, m.Node)

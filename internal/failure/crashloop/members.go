@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // shortList is the largest number of items blamed for a crash that every member reports to the
@@ -29,7 +30,7 @@ func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
 		g.judgeAllUnanswered(g.sys.Clock().Now())
 		// A member that is distant or has just joined may have missed the announcements. A long list
 		// comes only from the oldest nodes, so that the traffic stays bounded in a large cluster.
-		if len(news) <= shortList || slices.Contains(v.Observers(""), v.Self) {
+		if len(news) <= shortList || slices.Contains(gossip.Observers(v, ""), v.Self) {
 			g.shareBlame(news)
 		}
 	}

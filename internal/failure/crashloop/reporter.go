@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 const (
@@ -153,7 +154,7 @@ func (r *reporter) send(ctx *actor.Context) {
 
 	// Only a few nodes send a report that contains nothing but crashes, so that a crash doesn't
 	// open connections between all pairs of members.
-	passesAlert := len(header.Crashes) > 0 && slices.Contains(v.Observers(""), v.Self)
+	passesAlert := len(header.Crashes) > 0 && slices.Contains(gossip.Observers(v, ""), v.Self)
 	for _, m := range members {
 		switch l := r.links[m.Node]; {
 		case l.current && len(changes) > 0:

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
@@ -25,7 +25,7 @@ type Kind struct {
 	Journal   persistence.Journal
 	Snapshots persistence.SnapshotStore // the entities' snapshot store; nil if they have none
 	// Removed returns the tombstones of the cluster's former members.
-	Removed func() []membership.Tombstone
+	Removed func() []gossip.Tombstone
 }
 
 // record is one postponed erasure: the events and snapshots of the persistence id are to be deleted
@@ -66,7 +66,7 @@ type Ledger struct {
 
 	empty bool // the last check found no postponed erasures
 	// removed lists the cluster's removed members as of the last check for incomplete erasures.
-	removed []membership.Tombstone
+	removed []gossip.Tombstone
 }
 
 // Open creates the ledger in which sys records the postponed erasures of one entity type. Call it

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/testing/actortest"
 	"github.com/troupe-go/troupe/persistence"
@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // recovered counts those that have then learnt of their erasure.
 func backlog(t *testing.T, count int) (l *Ledger, recovered *atomic.Int64) {
 	sys, store, recovered := actortest.NewSystem(t), persistence.NewMemory(), new(atomic.Int64)
-	l, err := Open(sys, Kind{Name: "cart", Journal: store, Removed: func() []membership.Tombstone { return nil }})
+	l, err := Open(sys, Kind{Name: "cart", Journal: store, Removed: func() []gossip.Tombstone { return nil }})
 	require.NoError(t, err)
 	for n := range count {
 		id, events := "cart/"+strconv.Itoa(n), []persistence.Event{{Seq: 1, Name: "test.Added"}, {Seq: 2, Name: persistence.DeletedName}}
@@ -98,8 +98,8 @@ func TestAnEmptyLedgerIsReadAgainOnlyAfterARemovalOrWithAReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var removals atomic.Int64
 		journal := &countedJournal{Journal: persistence.NewMemory()}
-		l, err := Open(actortest.NewSystem(t), Kind{Name: "cart", Journal: journal, Removed: func() []membership.Tombstone {
-			return make([]membership.Tombstone, removals.Load())
+		l, err := Open(actortest.NewSystem(t), Kind{Name: "cart", Journal: journal, Removed: func() []gossip.Tombstone {
+			return make([]gossip.Tombstone, removals.Load())
 		}})
 		require.NoError(t, err)
 		l.Start(nil)

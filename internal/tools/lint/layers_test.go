@@ -98,6 +98,7 @@ var mechanisms = map[string][]string{
 		"actors/access", "actors/await", "failure/contain", "messaging/forward", "messaging/ref",
 		"messaging/outgoing", "receptionist",
 	},
+	"cluster/membership": {"gossip"},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "clustered/roster", "durablemessages/outbox", "durablemessages/relay", "failure/crashloop",
 		"failure/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
@@ -187,7 +188,7 @@ func checkPublicOnly(all []*source) []finding {
 // pure reports whether a package may contain only values and functions, and must receive everything
 // else as an argument.
 func pure(dir string) bool {
-	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
+	return within(dir, "cluster/membership") || within(dir, "internal/gossip") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
 		within(dir, "internal/clustered/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") || within(dir, "sharding/internal/life") ||
 		within(dir, "sharding/internal/handoff") || within(dir, "persistence/cassandra/internal/tickets") ||

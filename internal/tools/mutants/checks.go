@@ -8,7 +8,7 @@ import (
 // These are the go test commands that should catch mutants. Each runs either the tests of one
 // package, or simulator scenarios that exercise the components together.
 var (
-	membershipTests  = check{"./cluster/membership", 4 * time.Minute}
+	membershipTests  = check{"./internal/gossip", 4 * time.Minute}
 	clusterTests     = check{"./cluster", 3 * time.Minute}
 	admissionTests   = check{"./cluster/internal/admission", time.Minute}
 	removalTests     = check{"./cluster/internal/removal", time.Minute}

@@ -34,9 +34,9 @@ var removal = area{
 		new:    `return verdict != downing.Nothing ||`,
 		breaks: "downed members that keep each other running are replaced too early",
 	}, {
-		name: "leader-ignores-the-guard", file: "cluster/membership/core.go",
-		old:    `ch.To == Removed && slices.Contains(c.retained, ch.Node)`,
-		new:    `ch.To == Removed && len(c.retained) < 0`,
+		name: "leader-ignores-the-guard", file: "internal/gossip/core.go",
+		old:    `ch.To == membership.Removed && slices.Contains(c.retained, ch.Node)`,
+		new:    `ch.To == membership.Removed && len(c.retained) < 0`,
 		checks: []check{removalSim},
 		breaks: "a member whose last link broke just before the decision is replaced while it runs",
 	}, {

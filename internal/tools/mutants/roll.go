@@ -126,13 +126,13 @@ var roll = area{
 		new:    `false`,
 		breaks: "two clusters on one database keep running",
 	}, {
-		name: "seed-is-not-held", file: "cluster/membership/seed.go",
+		name: "seed-is-not-held", file: "internal/gossip/seed.go",
 		old:    `c.WantsToForm() && !c.hold.Held`,
 		new:    `c.WantsToForm()`,
 		breaks: "the first seed forms a cluster without asking the database",
 		checks: []check{rollSim},
 	}, {
-		name: "join-is-not-held", file: "cluster/membership/seed.go",
+		name: "join-is-not-held", file: "internal/gossip/seed.go",
 		old:    `case !c.hold.Held:`,
 		new:    `case true:`,
 		breaks: "discovery and Join form a cluster without asking the database",

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 )
 
 // PointsMax is the maximum number of contact points that a node keeps. A node that learns of more
@@ -154,7 +155,7 @@ func (c *Core) at(now time.Time, addr string) *point {
 }
 
 func (c *Core) find(addr string) (int, bool) {
-	return slices.BinarySearchFunc(c.points, addr, func(p point, addr string) int { return membership.CompareAddr(p.addr, addr) })
+	return slices.BinarySearchFunc(c.points, addr, func(p point, addr string) int { return memberdata.CompareAddr(p.addr, addr) })
 }
 
 // otherCluster reports whether the node at p has a different cluster name from this node.
