@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/resolver"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
@@ -38,7 +38,7 @@ func (d comparer) declareOwn(cfg Config) error {
 	if err := d.comparison.declare(own); err != nil {
 		return err
 	}
-	role := downing.RoleOf(cfg.downing())
+	role := resolver.RoleOf(cfg.downing())
 	if role == "" {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/resolver"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
@@ -60,7 +61,7 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	if c.Downing != nil {
-		if err := downing.Validate(c.Downing); err != nil {
+		if err := resolver.Validate(c.Downing); err != nil {
 			errs = append(errs, fmt.Errorf("Downing: %w", err))
 		}
 	}

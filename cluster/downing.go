@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/resolver"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
@@ -18,7 +19,7 @@ import (
 type downer struct {
 	c        *Cluster
 	core     *gossip.Core
-	resolver *downing.Resolver
+	resolver *resolver.Resolver
 	prover   *prover
 	expeller *expeller
 	// step passes an input to the membership core.
@@ -29,7 +30,7 @@ type downer struct {
 }
 
 func newDowner(c *Cluster, core *gossip.Core, p *prover) (d *downer, err error) {
-	d = &downer{c: c, core: core, prover: p, resolver: downing.NewResolver(c.cfg.downing())}
+	d = &downer{c: c, core: core, prover: p, resolver: resolver.New(c.cfg.downing())}
 	if d.expeller, err = newExpeller(c); err != nil {
 		return nil, err
 	}
@@ -123,9 +124,9 @@ func (d *downer) storeDecided(ctx *actor.Context, e expulsion.Effect) {
 		d.restart(ctx)
 	case expulsion.Refused:
 		ctx.Log().Warn().Err(e.Err).Msg("the lease was not granted")
-		answer := downing.Refused
+		answer := resolver.Refused
 		if held, ok := errors.AsType[*lease.HeldError](e.Err); ok {
-			answer = downing.RefusedFor(held.Owner)
+			answer = resolver.RefusedFor(held.Owner)
 		}
 		d.decide(ctx, d.resolver.Answer(ctx.Now(), d.core.View(), answer))
 	case expulsion.Unconfirmed:
@@ -142,6 +143,6 @@ func (d *downer) storeDecided(ctx *actor.Context, e expulsion.Effect) {
 // resolver isn't told that a request was granted: it would then act as the holder of a lock, and
 // skip MinorityDelay in the next partition.
 func (d *downer) restart(ctx *actor.Context) {
-	d.resolver = downing.NewResolver(d.c.cfg.downing())
+	d.resolver = resolver.New(d.c.cfg.downing())
 	d.resolver.Step(ctx.Now(), d.core.View()) // the first step never decides
 }

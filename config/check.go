@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/resolver"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/management"
@@ -40,7 +41,7 @@ func validation(of reflect.Value) func() error {
 		return c.Validate
 	}
 	if _, ok := of.Interface().(downing.Strategy); ok {
-		return func() error { return downing.Validate(of.Interface().(downing.Strategy)) }
+		return func() error { return resolver.Validate(of.Interface().(downing.Strategy)) }
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/linkgraph"
 )
 
 // Verdict is the kind of a downing [Decision].
@@ -72,10 +73,10 @@ func (d Decision) String() string {
 
 // survive returns the decision that keeps each member i for which set[i] is true, and downs the
 // rest.
-func (g *graph) survive(set []bool, why string) Decision {
+func survive(g *linkgraph.Graph, set []bool, why string) Decision {
 	d := Decision{Verdict: DownOwn, Why: why}
-	for i, m := range g.members {
-		if m.Node == g.self && set[i] {
+	for i, m := range g.Members {
+		if m.Node == g.Self && set[i] {
 			d.Verdict = DownOthers
 		}
 		if !set[i] {
@@ -85,8 +86,8 @@ func (g *graph) survive(set []bool, why string) Decision {
 	return d
 }
 
-func (g *graph) downAll(why string) Decision {
-	d := g.survive(make([]bool, len(g.members)), why)
+func downAll(g *linkgraph.Graph, why string) Decision {
+	d := survive(g, make([]bool, len(g.Members)), why)
 	d.Verdict = DownAll
 	return d
 }

@@ -1,7 +1,7 @@
-// Package downing is the split-brain resolver: it decides which members of a cluster to declare
-// dead ("down") when some members are unreachable. A node can't distinguish a crash from a network
-// partition, so both sides of a partition must reach compatible decisions without communicating.
-// Programs choose a strategy in cluster.Config.Downing.
+// Package downing holds the strategies of the split-brain resolver, which decide which members of a
+// cluster to declare dead ("down") when some are unreachable. A node can't distinguish a crash from a
+// network partition, so both sides of a partition must reach compatible decisions without
+// communicating. Programs choose a strategy in cluster.Config.Downing, the same on every node.
 //
 // # Choosing a strategy
 //
@@ -38,33 +38,8 @@
 //     a side downs more members rather than fewer, and all members if necessary.
 //   - No member is downed twice, and no Exiting member is downed.
 //
-// # Running a resolver
+// # Writing a strategy
 //
-// [Resolver], [LeaseAnswer], [Granted], [Refused] and [RefusedFor] are exported for Troupe's own
-// package cluster. They keep working like every other exported name, but get no new features.
-//
-// The owner of a [Resolver] must:
-//
-//   - use the same strategy on every node, with a StableAfter longer than the longest pause of a
-//     process;
-//   - call [Resolver.Step] with every view, and at the time that [Resolver.Next] returns;
-//   - carry out the decisions;
-//   - pass the outcome of each lease request to [Resolver.Answer].
+// Implement [Strategy] as a pure function of the view. The cluster decides when to apply it, and
+// carries out the [Decision]. To test it, build views with [membership.Assemble].
 package downing
-
-// Design
-//
-// A Strategy decides who survives, and the Resolver decides when. Neither has a clock, a lock or
-// I/O.
-//
-// A strategy is a pure function of a view. It builds a graph of the broken links, and searches it
-// for the largest fully connected group. A member "counts" if it is active and has the strategy's
-// role, if any; only these members add to the size of a group.
-//
-// The resolver condenses each view into an assessment, and compares it with the previous one to
-// decide whether to restart the wait for StableAfter. The central invariant is that a losing node
-// must not decide much later than the survivors, which start its work elsewhere after the removal
-// margin. A losing node therefore ignores changes that the survivors can't see, and downs itself
-// without waiting for a leader.
-//
-// Start reading with strategy.go, then graph.go and resolver.go.

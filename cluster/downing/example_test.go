@@ -2,13 +2,12 @@ package downing_test
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Two of three members can't reach the third. After a wait, KeepMajority decides to down it.
+// Two of three members can't reach the third. KeepMajority decides to down it.
 func Example() {
 	var members []membership.Member
 	for i, addr := range []string{"a:1", "b:1", "c:1"} {
@@ -20,11 +19,7 @@ func Example() {
 	state := membership.Assemble(1, members, [2]membership.Node{a, c}, [2]membership.Node{b, c})
 	view := membership.ViewOf(state, a)
 
-	r := downing.NewResolver(downing.KeepMajority{})
-	start := time.Unix(0, 0)
-	fmt.Println(r.Step(start, view).Verdict, "for", r.Next().Sub(start))
-	fmt.Println(r.Step(r.Next(), view))
+	fmt.Println(downing.KeepMajority{}.Decide(view))
 	// Output:
-	// nothing for 5s
 	// down the others [c:1]: 2 of 3 can all talk to each other
 }

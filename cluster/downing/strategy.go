@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/linkgraph"
 )
 
 // Strategy decides which members survive when some can't talk to each other. Equal views
@@ -93,24 +94,24 @@ func (s KeepMajority) String() string {
 
 // Decide implements Strategy.
 func (s KeepMajority) Decide(v membership.View) Decision {
-	g := newGraph(v, s.Role)
+	g := linkgraph.New(v, s.Role)
 	switch {
-	case g.whole():
+	case g.Whole():
 		return Decision{}
-	case g.total() == 0:
-		return g.downAll("nobody has the role " + s.Role)
+	case g.Total() == 0:
+		return downAll(g, "nobody has the role "+s.Role)
 	}
-	set, ok := g.largest(nil, nil)
+	set, ok := g.Largest(nil, nil)
 	if !ok {
-		return g.downAll("too many broken links to tell who should survive")
+		return downAll(g, "too many broken links to tell who should survive")
 	}
-	own := g.weight(set)
-	if !majority(own, g.total()-own, set[g.lowest()]) {
-		return g.downAll(fmt.Sprintf("no side has a majority of %d", g.total()))
+	own := g.Weight(set)
+	if !majority(own, g.Total()-own, set[g.Lowest()]) {
+		return downAll(g, fmt.Sprintf("no side has a majority of %d", g.Total()))
 	}
-	d := g.survive(set, fmt.Sprintf("%d of %d can all talk to each other", own, g.total()))
+	d := survive(g, set, fmt.Sprintf("%d of %d can all talk to each other", own, g.Total()))
 	if d.Verdict == DownOthers && !s.survivesWorstCase(g, set) {
-		return g.downAll("the other side may have seen members go up or leave, and have the majority then")
+		return downAll(g, "the other side may have seen members go up or leave, and have the majority then")
 	}
 	return d
 }
@@ -123,12 +124,12 @@ func majority(own, others int, lowest bool) bool {
 // partition has seen different status changes. A member that is Leaving here may already be gone
 // there, and a Joining member may be Up there. A member that is Down here may still count there,
 // because only its removal proves that all members know.
-func (s KeepMajority) survivesWorstCase(g *graph, set []bool) bool {
+func (s KeepMajority) survivesWorstCase(g *linkgraph.Graph, set []bool) bool {
 	own, others, lowest := 0, 0, -1
-	for i, m := range g.members {
+	for i, m := range g.Members {
 		counted := m.HasRole(s.Role)
 		switch {
-		case set[i] && g.counts[i] && m.Status != membership.Leaving:
+		case set[i] && g.Counts[i] && m.Status != membership.Leaving:
 			own++
 		case !set[i] && counted:
 			others++
@@ -143,9 +144,9 @@ func (s KeepMajority) survivesWorstCase(g *graph, set []bool) bool {
 		return false
 	}
 	first := set[lowest]
-	for _, m := range g.downed {
+	for _, m := range g.Downed {
 		others++
-		first = first && g.members[lowest].Compare(m.Node) < 0
+		first = first && g.Members[lowest].Compare(m.Node) < 0
 	}
 	return majority(own, others, first)
 }
@@ -173,22 +174,22 @@ func (s StaticQuorum) String() string {
 
 // Decide implements Strategy.
 func (s StaticQuorum) Decide(v membership.View) Decision {
-	g := newGraph(v, s.Role)
-	if g.whole() {
+	g := linkgraph.New(v, s.Role)
+	if g.Whole() {
 		return Decision{}
 	}
 	quorum := max(s.Size, 1)
-	if g.total() > 2*quorum-1 {
-		return g.downAll(fmt.Sprintf("%d members are too many for a quorum of %d", g.total(), quorum))
+	if g.Total() > 2*quorum-1 {
+		return downAll(g, fmt.Sprintf("%d members are too many for a quorum of %d", g.Total(), quorum))
 	}
-	set, ok := g.largest(nil, nil)
+	set, ok := g.Largest(nil, nil)
 	if !ok {
-		return g.downAll("too many broken links to tell who should survive")
+		return downAll(g, "too many broken links to tell who should survive")
 	}
-	if own := g.weight(set); own < quorum {
-		return g.downAll(fmt.Sprintf("no side has the quorum of %d", quorum))
+	if own := g.Weight(set); own < quorum {
+		return downAll(g, fmt.Sprintf("no side has the quorum of %d", quorum))
 	}
-	return g.survive(set, fmt.Sprintf("%d can all talk to each other, the quorum is %d", g.weight(set), quorum))
+	return survive(g, set, fmt.Sprintf("%d can all talk to each other, the quorum is %d", g.Weight(set), quorum))
 }
 
 // KeepOldest keeps the side of the oldest member, which hosts the singletons and
@@ -215,26 +216,26 @@ func (s KeepOldest) String() string {
 
 // Decide implements Strategy.
 func (s KeepOldest) Decide(v membership.View) Decision {
-	g := newGraph(v, s.Role)
-	if g.whole() {
+	g := linkgraph.New(v, s.Role)
+	if g.Whole() {
 		return Decision{}
 	}
-	oldest := g.oldest(func(i int) bool { return g.counts[i] })
+	oldest := g.Oldest(func(i int) bool { return g.Counts[i] })
 	if oldest < 0 {
-		return g.downAll("nobody has the role " + s.Role)
+		return downAll(g, "nobody has the role "+s.Role)
 	}
-	set, ok := g.largest([]int{oldest}, nil)
-	why := fmt.Sprintf("with the oldest, %s", g.members[oldest].Addr)
-	if own := g.weight(set); ok && !s.EvenIfAlone && own == 1 && g.total()-own >= 2 {
-		set, ok = g.largest(nil, []int{oldest})
-		why = fmt.Sprintf("the oldest, %s, is alone", g.members[oldest].Addr)
+	set, ok := g.Largest([]int{oldest}, nil)
+	why := fmt.Sprintf("with the oldest, %s", g.Members[oldest].Addr)
+	if own := g.Weight(set); ok && !s.EvenIfAlone && own == 1 && g.Total()-own >= 2 {
+		set, ok = g.Largest(nil, []int{oldest})
+		why = fmt.Sprintf("the oldest, %s, is alone", g.Members[oldest].Addr)
 	}
 	if !ok {
-		return g.downAll("too many broken links to tell who should survive")
+		return downAll(g, "too many broken links to tell who should survive")
 	}
-	d := g.survive(set, why)
+	d := survive(g, set, why)
 	if d.Verdict == DownOthers && !s.survivesWorstCase(g, set) {
-		return g.downAll("the other side may have seen members go up or leave, and decide otherwise")
+		return downAll(g, "the other side may have seen members go up or leave, and decide otherwise")
 	}
 	return d
 }
@@ -242,17 +243,17 @@ func (s KeepOldest) Decide(v membership.View) Decision {
 // survivesWorstCase reports whether the group set still wins if the other side of the partition has
 // seen different status changes, and may therefore regard another member as the oldest, or the
 // oldest as isolated.
-func (s KeepOldest) survivesWorstCase(g *graph, set []bool) bool {
-	stays := func(i int) bool { return g.counts[i] && g.members[i].Status != membership.Leaving }
-	oldest := g.oldest(stays)
-	if oldest < 0 || slices.ContainsFunc(g.downed, func(m membership.Member) bool { return m.Older(g.members[oldest]) }) {
+func (s KeepOldest) survivesWorstCase(g *linkgraph.Graph, set []bool) bool {
+	stays := func(i int) bool { return g.Counts[i] && g.Members[i].Status != membership.Leaving }
+	oldest := g.Oldest(stays)
+	if oldest < 0 || slices.ContainsFunc(g.Downed, func(m membership.Member) bool { return m.Older(g.Members[oldest]) }) {
 		return false
 	}
 	if s.EvenIfAlone {
 		return set[oldest]
 	}
 	own, others := 0, 0
-	for i, m := range g.members {
+	for i, m := range g.Members {
 		switch {
 		case !m.HasRole(s.Role) || m.Status == membership.Leaving:
 		case set[i]:
@@ -264,20 +265,9 @@ func (s KeepOldest) survivesWorstCase(g *graph, set []bool) bool {
 	if set[oldest] {
 		// A member that is Down here may still count there, because only its removal proves that all
 		// members know.
-		return own > 1 || others+len(g.downed) < 2
+		return own > 1 || others+len(g.Downed) < 2
 	}
 	return others == 1 && own >= 2
-}
-
-// oldest returns the index of the oldest member for which keep is true, or -1.
-func (g *graph) oldest(keep func(int) bool) int {
-	best := -1
-	for i, m := range g.members {
-		if keep(i) && (best < 0 || m.Older(g.members[best])) {
-			best = i
-		}
-	}
-	return best
 }
 
 // All downs all members if any of them stays unreachable for StableAfter. It is for small clusters
@@ -295,11 +285,11 @@ func (s All) String() string { return fmt.Sprintf("down-all(%v)", s.Timing()) }
 
 // Decide implements Strategy.
 func (s All) Decide(v membership.View) Decision {
-	g := newGraph(v, "")
-	if g.whole() {
+	g := linkgraph.New(v, "")
+	if g.Whole() {
 		return Decision{}
 	}
-	return g.downAll("somebody is unreachable")
+	return downAll(g, "somebody is unreachable")
 }
 
 // Off never downs a member. An operator or an external tool has to do it, and until then
@@ -327,16 +317,4 @@ func among(role string) string {
 		return ""
 	}
 	return "role=" + role + " "
-}
-
-// Validate returns an error if StableAfter is negative, or if the Size of a [StaticQuorum]
-// is less than 1.
-func Validate(s Strategy) error {
-	if q, ok := s.(StaticQuorum); ok && q.Size < 1 {
-		return fmt.Errorf("static quorum of %d: want at least 1, and more than half of the nodes", q.Size)
-	}
-	if t := s.Timing(); t.StableAfter < 0 {
-		return fmt.Errorf("%v: StableAfter is negative: want a positive time, or 0 for the default", s)
-	}
-	return nil
 }

@@ -99,6 +99,7 @@ var mechanisms = map[string][]string{
 		"messaging/outgoing", "receptionist",
 	},
 	"cluster/membership": {"gossip"},
+	"cluster/downing":    {"clustered/linkgraph", "clustered/resolver"},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "clustered/roster", "durablemessages/outbox", "durablemessages/relay", "failure/crashloop",
 		"failure/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
@@ -189,6 +190,7 @@ func checkPublicOnly(all []*source) []finding {
 // else as an argument.
 func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "internal/gossip") || within(dir, "cluster/downing") ||
+		within(dir, "internal/clustered/linkgraph") || within(dir, "internal/clustered/resolver") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
 		within(dir, "internal/clustered/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") || within(dir, "sharding/internal/life") ||
 		within(dir, "sharding/internal/handoff") || within(dir, "persistence/cassandra/internal/tickets") ||

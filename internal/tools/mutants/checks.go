@@ -17,7 +17,7 @@ var (
 	fanoutTests      = check{"./remote/internal/fanout", time.Minute}
 	proofTests       = check{"./cluster/internal/proof", time.Minute}
 	phiTests         = check{"./internal/clustered/phi", time.Minute}
-	downingTests     = check{"./cluster/downing", 2 * time.Minute}
+	downingTests     = check{"./internal/clustered/resolver", 2 * time.Minute}
 	leaseTests       = check{"./cluster/lease", 2 * time.Minute}
 	etcdTests        = check{"./cluster/lease/etcd", time.Minute}
 	singletonCore    = check{"./singleton/internal/core", time.Minute}

@@ -19,12 +19,12 @@ var proof = area{
 		new:    ` || `,
 		breaks: "a report from a downed member makes others skip the removal margin",
 	}, {
-		name: "downs-living-members-too", file: "cluster/downing/ended.go",
+		name: "downs-living-members-too", file: "internal/clustered/resolver/ended.go",
 		old:    `undecided) || downsLiving {`,
 		new:    `undecided) || downsLiving && len(ended) == 0 {`,
 		breaks: "a crash makes the leader down a paused member without the wait",
 	}, {
-		name: "downs-without-the-lease", file: "cluster/downing/ended.go",
+		name: "downs-without-the-lease", file: "internal/clustered/resolver/ended.go",
 		old:    "\tif !answer.granted {",
 		new:    "\tif !answer.granted && len(ended) == 0 {",
 		breaks: "under LeaseMajority, one side of a partition survives although it was refused the lease",

@@ -81,7 +81,7 @@ var removal = area{
 		checks: []check{removalSim},
 		breaks: "a downed process exits before its confirmation is written, so its removal waits ten seconds",
 	}, {
-		name: "unseen-reports-restart-the-wait", file: "cluster/downing/resolver.go",
+		name: "unseen-reports-restart-the-wait", file: "internal/clustered/resolver/resolver.go",
 		old:    `slices.ContainsFunc(r.seen.survivors, v.Seen) {`,
 		new:    `len(v.Members()) > 0 {`,
 		checks: []check{removalSim},

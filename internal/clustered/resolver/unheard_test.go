@@ -1,10 +1,11 @@
-package downing
+package resolver
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -35,14 +36,14 @@ func unheard(dead byte) membership.View {
 // sides could conclude that they have a majority.
 func TestStrategiesAssumeThatTheOtherSideMayStillCountADownedMember(t *testing.T) { // SB-1
 	t.Run("{a d} has downed e, {b c e} don't know: 2 of 4 isn't enough", func(t *testing.T) {
-		d := KeepMajority{}.Decide(unheard('e'))
-		require.Equal(t, DownAll, d.Verdict, "%v", d)
-		require.Equal(t, DownOthers, KeepMajority{}.Decide(asB(unheard('x'))).Verdict, "the three go on")
+		d := downing.KeepMajority{}.Decide(unheard('e'))
+		require.Equal(t, downing.DownAll, d.Verdict, "%v", d)
+		require.Equal(t, downing.DownOthers, downing.KeepMajority{}.Decide(asB(unheard('x'))).Verdict, "the three go on")
 	})
 	t.Run("keep-oldest: the others may follow the oldest, which is down here", func(t *testing.T) {
-		d := KeepOldest{}.Decide(asB(unheard('a')))
-		require.Equal(t, DownAll, d.Verdict, "%v", d)
-		require.Equal(t, DownOthers, KeepOldest{}.Decide(unheard('e')).Verdict, "a younger one doesn't matter")
+		d := downing.KeepOldest{}.Decide(asB(unheard('a')))
+		require.Equal(t, downing.DownAll, d.Verdict, "%v", d)
+		require.Equal(t, downing.DownOthers, downing.KeepOldest{}.Decide(unheard('e')).Verdict, "a younger one doesn't matter")
 	})
 }
 

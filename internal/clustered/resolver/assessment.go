@@ -1,20 +1,22 @@
-package downing
+package resolver
 
 import (
 	"cmp"
 	"slices"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/linkgraph"
 )
 
 // assessment is a node's evaluation of one view: which links are broken, and which members the
 // strategy would keep. The resolver compares successive assessments to decide whether a change
 // should postpone the downing decision.
 type assessment struct {
-	graph     *graph
+	graph     *linkgraph.Graph
 	pairs     [][2]membership.Node // broken links between active members, sorted
 	counted   []membership.Node    // active members, sorted by node
-	decision  Decision
+	decision  downing.Decision
 	survivors []membership.Node // active members that the strategy would keep
 	loses     bool              // whether this node is active and would be downed
 	// cannotSurvive is true if this node would be downed no matter which further links broke.
@@ -25,23 +27,23 @@ type assessment struct {
 // reuses the previous result if nothing relevant has changed, because the search for the largest
 // connected group can be slow.
 func (r *Resolver) assess(v membership.View) assessment {
-	if r.seen.graph.isOf(v) {
+	if r.seen.graph.IsOf(v) {
 		return r.seen
 	}
-	g := newGraph(v, "")
-	s := assessment{graph: g, pairs: g.pairs(), counted: g.counted()}
-	if g.whole() || !g.has(v.Self) {
+	g := linkgraph.New(v, "")
+	s := assessment{graph: g, pairs: g.Pairs(), counted: g.Counted()}
+	if g.Whole() || !g.Has(v.Self) {
 		return s
 	}
-	if r.seen.graph != nil && s.equal(r.seen) && r.seen.decision.Verdict != Nothing {
+	if r.seen.graph != nil && s.equal(r.seen) && r.seen.decision.Verdict != downing.Nothing {
 		s = r.seen
 		s.graph = g
 		return s
 	}
 	s.decision = r.strategy.Decide(v)
 	survives := func(n membership.Node) bool { return !slices.Contains(s.decision.Down, n) }
-	if lease, ok := r.strategy.(LeaseMajority); ok && s.decision.Verdict == AskLease {
-		if _, first := lease.decide(v); first != nil {
+	if lease, ok := r.strategy.(downing.LeaseMajority); ok && s.decision.Verdict == downing.AskLease {
+		if first := goesFirst(lease, v); first != nil {
 			survives = func(n membership.Node) bool { return slices.Contains(first, n) }
 		}
 	}
@@ -57,15 +59,15 @@ func (r *Resolver) assess(v membership.View) assessment {
 
 // cannotSurvive reports whether the strategy would down v.Self even in the best case for that node:
 // its own group stays fully connected, and all other members lose all their links.
-func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
-	self := slices.IndexFunc(g.members, func(m membership.Member) bool { return m.Node == v.Self })
-	own, ok := g.largest([]int{self}, nil)
+func (r *Resolver) cannotSurvive(g *linkgraph.Graph, v membership.View) bool {
+	self := slices.IndexFunc(g.Members, func(m membership.Member) bool { return m.Node == v.Self })
+	own, ok := g.Largest([]int{self}, nil)
 	if !ok {
 		return false
 	}
 	var broken [][2]membership.Node
-	for i, m := range g.members {
-		for j, o := range g.members[:i] {
+	for i, m := range g.Members {
+		for j, o := range g.Members[:i] {
 			if !own[i] || !own[j] {
 				broken = append(broken, [2]membership.Node{o.Node, m.Node})
 			}
@@ -80,8 +82,8 @@ func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
 // is cut off may be Up on the other side, and give that side the majority.
 func (s assessment) equal(o assessment) bool {
 	same := func(a, b membership.Member) bool { return a.Node == b.Node && a.Status == b.Status }
-	return slices.EqualFunc(s.graph.view.Members(), o.graph.view.Members(), same) &&
-		slices.EqualFunc(s.graph.broken, o.graph.broken, slices.Equal[[]int])
+	return slices.EqualFunc(s.graph.View.Members(), o.graph.View.Members(), same) &&
+		slices.EqualFunc(s.graph.Broken, o.graph.Broken, slices.Equal[[]int])
 }
 
 // delays reports whether to restart the timer that must expire before a downing decision. before is
@@ -91,7 +93,7 @@ func (s assessment) equal(o assessment) bool {
 // both assessments would down this node, only changes that involve a surviving member count. The
 // survivors can't see changes within the losing side of a partition. If those changes restarted
 // this node's timer, it would still be running after the survivors had downed it.
-func (s assessment) delays(before assessment, g *graph) bool {
+func (s assessment) delays(before assessment, g *linkgraph.Graph) bool {
 	if !s.loses || !before.loses {
 		return !slices.Equal(s.pairs, before.pairs) || !slices.Equal(s.counted, before.counted)
 	}
@@ -100,7 +102,7 @@ func (s assessment) delays(before assessment, g *graph) bool {
 	}
 	appeared := func(p [2]membership.Node) bool { return !hasPair(before.pairs, p) && matters(p) }
 	joined := func(n membership.Node) bool { return !slices.Contains(before.survivors, n) }
-	return slices.ContainsFunc(s.pairs, appeared) || slices.ContainsFunc(g.recovered(before), matters) ||
+	return slices.ContainsFunc(s.pairs, appeared) || slices.ContainsFunc(recovered(g, before), matters) ||
 		slices.ContainsFunc(s.survivors, joined)
 }
 
@@ -126,41 +128,25 @@ func (s assessment) leavesBehind(next membership.View) bool {
 // keepsLosing reports whether this node is on the losing side in both before and s, while another
 // side survives and no link has recovered.
 func (s assessment) keepsLosing(before assessment) bool {
-	return s.loses && before.loses && len(s.survivors) > 0 && len(s.graph.recovered(before)) == 0
+	return s.loses && before.loses && len(s.survivors) > 0 && len(recovered(s.graph, before)) == 0
 }
 
 // recovered returns the links that were broken in before and are intact in g.
-func (g *graph) recovered(before assessment) [][2]membership.Node {
+func recovered(g *linkgraph.Graph, before assessment) [][2]membership.Node {
 	var out [][2]membership.Node
-	now := g.pairs()
+	now := g.Pairs()
 	for _, p := range before.pairs {
-		if !hasPair(now, p) && g.has(p[0]) && g.has(p[1]) {
+		if !hasPair(now, p) && g.Has(p[0]) && g.Has(p[1]) {
 			out = append(out, p)
 		}
 	}
 	return out
 }
 
-// hasPair reports whether pairs contains p. They must be sorted as by [graph.pairs].
+// hasPair reports whether pairs contains p. They must be sorted as by [linkgraph.Graph.Pairs].
 func hasPair(pairs [][2]membership.Node, p [2]membership.Node) bool {
 	_, ok := slices.BinarySearchFunc(pairs, p, comparePairs)
 	return ok
 }
 
 func comparePairs(a, b [2]membership.Node) int { return cmp.Or(a[0].Compare(b[0]), a[1].Compare(b[1])) }
-
-func (g *graph) has(n membership.Node) bool {
-	_, ok := slices.BinarySearchFunc(g.members, n, func(m membership.Member, n membership.Node) int { return m.Compare(n) })
-	return ok
-}
-
-// counted returns the members that the strategy counts: the active members with the graph's role.
-func (g *graph) counted() []membership.Node {
-	var out []membership.Node
-	for i, m := range g.members {
-		if g.counts[i] {
-			out = append(out, m.Node)
-		}
-	}
-	return out
-}

@@ -1,19 +1,19 @@
-package downing
+package resolver
 
 import (
 	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/linkgraph"
 )
 
 // Resolver tracks one node's views of the cluster, determines when a downing decision is due, and
-// obtains that decision from a [Strategy]. It has no clock or timers; its owner passes in the
-// current time. Create one with [NewResolver]. It is not safe for concurrent use.
-//
-// Resolver is for Troupe's own packages. It keeps working, but programs don't need it.
+// obtains that decision from a [downing.Strategy]. It has no clock or timers; its owner passes in the
+// current time. Create one with [New]. It is not safe for concurrent use.
 type Resolver struct {
-	strategy Strategy
+	strategy downing.Strategy
 	seen     assessment
 	began    time.Time // when this node saw the first broken link of the current fault
 	stable   time.Time // when the downing decision is due, or zero if no link is broken
@@ -37,8 +37,8 @@ type Resolver struct {
 	cutOffJoiners map[membership.Node]time.Time
 }
 
-// NewResolver returns a resolver that hasn't seen any view yet.
-func NewResolver(s Strategy) *Resolver { return &Resolver{strategy: s} }
+// New returns a resolver that hasn't seen any view yet.
+func New(s downing.Strategy) *Resolver { return &Resolver{strategy: s} }
 
 // Next returns when to call [Resolver.Step] even if the view doesn't change. The zero time
 // means never.
@@ -74,46 +74,46 @@ func (r *Resolver) nextDecision() time.Time {
 // Only the leader in this node's view decides to down another side. However, every active member of
 // a losing side decides for itself to go down, because its leader may be dead or cut off by then.
 // So does a member that isn't active, if it has lost all active members.
-func (r *Resolver) Step(now time.Time, v membership.View) Decision {
+func (r *Resolver) Step(now time.Time, v membership.View) downing.Decision {
 	if r.lease.free(now, v) {
-		return Decision{Verdict: FreeLease, Why: "the members declared dead have been gone for long enough"}
+		return downing.Decision{Verdict: downing.FreeLease, Why: "the members declared dead have been gone for long enough"}
 	}
 	before := r.seen
 	r.seen = r.assess(v)
 	g := r.seen.graph
-	if _, off := r.strategy.(Off); !off && g.has(v.Self) && before.leavesBehind(v) {
+	if _, off := r.strategy.(downing.Off); !off && g.Has(v.Self) && before.leavesBehind(v) {
 		r.reset()
-		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "all members that count have gone down"}
+		return downing.Decision{Verdict: downing.DownOwn, Down: []membership.Node{v.Self}, Why: "all members that count have gone down"}
 	}
-	if g.whole() || !g.has(v.Self) {
+	if g.Whole() || !g.Has(v.Self) {
 		r.reset()
-		return Decision{}
+		return downing.Decision{}
 	}
 	r.trackCutOffJoiners(now, g)
 	if r.lease.phase == leaseAsked {
-		return Decision{} // wait for the answer to the lease request
+		return downing.Decision{} // wait for the answer to the lease request
 	}
 	timing := r.strategy.Timing()
 	if r.stable.IsZero() {
-		r.began, r.unstable = now, now.Add(timing.unstableAfter(len(r.seen.counted)))
+		r.began, r.unstable = now, now.Add(unstableAfter(timing, len(r.seen.counted)))
 	}
-	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(g.recovered(before)) > 0
+	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(recovered(g, before)) > 0
 	r.history = r.history.with(r.seen.pairs)
 	r.prolong(now, v, before)
 	switch {
 	case !r.seen.cannotSurvive:
 		r.selfDownAt = time.Time{}
 	case r.selfDownAt.IsZero():
-		r.selfDownAt = now.Add(timing.stableAfter(len(r.seen.counted)))
+		r.selfDownAt = now.Add(stableAfter(timing, len(r.seen.counted)))
 	}
 	if r.flapped && !now.Before(r.unstable) {
-		if d := r.endInstability(now, v); d.Verdict != Nothing {
+		if d := r.endInstability(now, v); d.Verdict != downing.Nothing {
 			r.reset()
 			return d
 		}
 	}
 	if now.Before(earliest(r.stable, r.selfDownAt)) {
-		return Decision{}
+		return downing.Decision{}
 	}
 	return r.decide(now, v)
 }
@@ -134,7 +134,7 @@ const firstReports = 5
 // each of them unreachable. If each finding restarted its wait, the node would still be running
 // after the removal margin.
 func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) {
-	wait := r.strategy.Timing().stableAfter(len(r.seen.counted))
+	wait := stableAfter(r.strategy.Timing(), len(r.seen.counted))
 	if r.stable.IsZero() || r.seen.delays(before, r.seen.graph) {
 		r.unseenAt = now
 		if now.Sub(r.began) <= wait/firstReports || !r.seen.keepsLosing(before) {
@@ -150,36 +150,36 @@ func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) 
 // this node belongs to a majority that was connected throughout, it downs nobody and starts a new
 // wait. A node outside that majority downs itself. If there is no such majority, all members are
 // downed.
-func (r *Resolver) endInstability(now time.Time, v membership.View) Decision {
+func (r *Resolver) endInstability(now time.Time, v membership.View) downing.Decision {
 	outside, steady := r.history.steadyMajority(r.strategy, v)
 	switch {
 	case !steady:
-		return r.seen.graph.downAll("links have been unstable for too long")
+		return downAll(r.seen.graph, "links have been unstable for too long")
 	case slices.Contains(outside, v.Self):
-		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "the links of this node have been unstable for too long"}
+		return downing.Decision{Verdict: downing.DownOwn, Down: []membership.Node{v.Self}, Why: "the links of this node have been unstable for too long"}
 	}
-	r.unstable, r.flapped, r.history = now.Add(r.strategy.Timing().unstableAfter(len(r.seen.counted))), false, r.seen.pairs
-	return Decision{}
+	r.unstable, r.flapped, r.history = now.Add(unstableAfter(r.strategy.Timing(), len(r.seen.counted))), false, r.seen.pairs
+	return downing.Decision{}
 }
 
 // decide returns the downing decision that has become due. It returns the zero Decision if another
 // node is responsible, or if this node must wait before it requests the lease.
-func (r *Resolver) decide(now time.Time, v membership.View) Decision {
+func (r *Resolver) decide(now time.Time, v membership.View) downing.Decision {
 	d, leads := r.seen.decision, responsible(v)
 	switch {
-	case d.Verdict == AskLease && r.lease.ask(now, r.strategy, v, leads):
-	case d.Verdict == AskLease:
-		return Decision{}
-	case !leads && slices.Contains(d.Down, v.Self) && r.seen.graph.isStranded():
+	case d.Verdict == downing.AskLease && r.lease.ask(now, r.strategy, v, d.Otherwise, leads):
+	case d.Verdict == downing.AskLease:
+		return downing.Decision{}
+	case !leads && slices.Contains(d.Down, v.Self) && r.seen.graph.IsStranded():
 		// The wait may have begun with an earlier fault between other members.
-		if due := r.cutOffJoiners[v.Self].Add(r.strategy.Timing().stableAfter(len(r.seen.counted))); now.Before(due) {
+		if due := r.cutOffJoiners[v.Self].Add(stableAfter(r.strategy.Timing(), len(r.seen.counted))); now.Before(due) {
 			r.stable, r.due = due, false
-			return Decision{}
+			return downing.Decision{}
 		}
 		d.Down = []membership.Node{v.Self}
 	case !leads && !(slices.Contains(d.Down, v.Self) && slices.Contains(r.seen.counted, v.Self)):
 		r.due = true
-		return Decision{}
+		return downing.Decision{}
 	}
 	if now.Before(r.stable) {
 		// The view isn't stable yet. It is certain that this node can't survive, but the outcome
@@ -188,10 +188,10 @@ func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 	}
 	// Restart the wait, so that the decision is repeated if later views show that it had no effect.
 	r.restart(now, len(r.seen.counted))
-	if d.Verdict == DownOthers {
+	if d.Verdict == downing.DownOthers {
 		d.Down = slices.DeleteFunc(slices.Clone(d.Down), func(n membership.Node) bool {
 			since, joiner := r.cutOffJoiners[n]
-			return joiner && now.Before(since.Add(r.strategy.Timing().stableAfter(len(r.seen.counted))))
+			return joiner && now.Before(since.Add(stableAfter(r.strategy.Timing(), len(r.seen.counted))))
 		})
 	}
 	return d
@@ -200,10 +200,10 @@ func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 // trackCutOffJoiners records since when the strategy would down each Joining or WeaklyUp member.
 // Such members don't delay a decision, but each of them is still allowed StableAfter to recover
 // before it is downed.
-func (r *Resolver) trackCutOffJoiners(now time.Time, g *graph) {
+func (r *Resolver) trackCutOffJoiners(now time.Time, g *linkgraph.Graph) {
 	cutOffJoiners := map[membership.Node]time.Time{}
-	for i, m := range g.members {
-		if g.counts[i] || !slices.Contains(r.seen.decision.Down, m.Node) {
+	for i, m := range g.Members {
+		if g.Counts[i] || !slices.Contains(r.seen.decision.Down, m.Node) {
 			continue
 		}
 		cutOffJoiners[m.Node] = now
@@ -216,7 +216,7 @@ func (r *Resolver) trackCutOffJoiners(now time.Time, g *graph) {
 
 func (r *Resolver) restart(now time.Time, members int) {
 	timing := r.strategy.Timing()
-	r.stable, r.unstable, r.selfDownAt = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}
+	r.stable, r.unstable, r.selfDownAt = now.Add(stableAfter(timing, members)), now.Add(unstableAfter(timing, members)), time.Time{}
 	r.flapped, r.due, r.history, r.unseenAt = false, false, r.seen.pairs, time.Time{}
 }
 
@@ -231,4 +231,13 @@ func (r *Resolver) reset() {
 func responsible(v membership.View) bool {
 	leader, ok := v.Leader()
 	return ok && leader.Node == v.Self && leader.Status != membership.Joining
+}
+
+// downAll returns the decision that downs every member of g.
+func downAll(g *linkgraph.Graph, why string) downing.Decision {
+	d := downing.Decision{Verdict: downing.DownAll, Why: why}
+	for _, m := range g.Members {
+		d.Down = append(d.Down, m.Node)
+	}
+	return d
 }

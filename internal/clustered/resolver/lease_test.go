@@ -1,4 +1,4 @@
-package downing
+package resolver
 
 import (
 	"math/rand/v2"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -42,8 +43,9 @@ func TestEverySideAsksForTheLeaseButAMinorityWaitsFirst(t *testing.T) {
 		{"{a b c} | {d e}", 0, "", "2", "de", "abc", true},  // c, d and e have the role
 	} {
 		v := view(t, sides(c.cut), c.own, "", c.broken)
-		d, first := LeaseMajority{Role: c.role}.decide(v)
-		require.Equal(t, AskLease, d.Verdict, "%+v: %v", c, d)
+		s := downing.LeaseMajority{Role: c.role}
+		d, first := s.Decide(v), goesFirst(s, v)
+		require.Equal(t, downing.AskLease, d.Verdict, "%+v: %v", c, d)
 		require.Equal(t, c.down, addrs(d.Down), "%+v: %v", c, d)
 		require.Equal(t, c.otherwise, addrs(d.Otherwise), "%+v: %v", c, d)
 		require.Equal(t, c.later, first != nil, "%+v", c)
@@ -57,34 +59,34 @@ func TestResolverAndTheLease(t *testing.T) {
 	whole := view(t, sides("{a b c d e}"), 0, "", "")
 	after := view(t, sides("{a b c}"), 0, "", "")
 	t.Run("the majority asks at once, downs the others, and gives the lease back", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), left)
 		d := r.Step(at(5), left)
-		require.Equal(t, AskLease, d.Verdict)
+		require.Equal(t, downing.AskLease, d.Verdict)
 		require.Zero(t, r.Next(), "it waits for the answer")
-		require.Equal(t, Decision{}, r.Step(at(20), left))
+		require.Equal(t, downing.Decision{}, r.Step(at(20), left))
 		d = r.Answer(at(21), left, Granted)
-		require.Equal(t, DownOthers, d.Verdict)
+		require.Equal(t, downing.DownOthers, d.Verdict)
 		require.Equal(t, "de", addrs(d.Down))
-		require.Equal(t, Nothing, r.Step(at(30), after).Verdict)
+		require.Equal(t, downing.Nothing, r.Step(at(30), after).Verdict)
 		require.Equal(t, at(70), r.Next())
-		require.Equal(t, Nothing, r.Step(at(69), after).Verdict)
-		require.Equal(t, FreeLease, r.Step(at(70), after).Verdict)
+		require.Equal(t, downing.Nothing, r.Step(at(69), after).Verdict)
+		require.Equal(t, downing.FreeLease, r.Step(at(70), after).Verdict)
 		require.Zero(t, r.Next())
-		require.Equal(t, Nothing, r.Step(at(90), after).Verdict, "once")
+		require.Equal(t, downing.Nothing, r.Step(at(90), after).Verdict, "once")
 	})
 	t.Run("the lease is kept until all who were declared dead are gone", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		e := view(t, sides("{a b c d} | {e}"), 0, "", "")
 		r.Step(at(0), e)
-		require.Equal(t, AskLease, r.Step(at(5), e).Verdict)
+		require.Equal(t, downing.AskLease, r.Step(at(5), e).Verdict)
 		require.Equal(t, "e", addrs(r.Answer(at(5), e, Granted).Down))
 		r.Step(at(6), view(t, sides("{a b c d ed}"), 0, "", ""))
 		require.Zero(t, r.Next(), "e is down, but hasn't been removed")
 
 		d := view(t, sides("{a b c ed} | {d}"), 0, "", "")
 		r.Step(at(7), d)
-		require.Equal(t, AskLease, r.Step(at(12), d).Verdict)
+		require.Equal(t, downing.AskLease, r.Step(at(12), d).Verdict)
 		require.Equal(t, "d", addrs(r.Answer(at(12), d, Granted).Down))
 		r.Step(at(13), view(t, sides("{a b c ed}"), 0, "", ""))
 		require.Zero(t, r.Next(), "e is still there")
@@ -92,81 +94,81 @@ func TestResolverAndTheLease(t *testing.T) {
 		require.Equal(t, at(54), r.Next())
 	})
 	t.Run("the minority asks later, and goes down when it is refused", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{MinorityDelay: 3 * time.Second})
+		r := New(downing.LeaseMajority{MinorityDelay: 3 * time.Second})
 		r.Step(at(0), right)
-		require.Equal(t, Nothing, r.Step(at(5), right).Verdict)
+		require.Equal(t, downing.Nothing, r.Step(at(5), right).Verdict)
 		require.Equal(t, at(8), r.Next())
-		require.Equal(t, AskLease, r.Step(at(8), right).Verdict)
+		require.Equal(t, downing.AskLease, r.Step(at(8), right).Verdict)
 		d := r.Answer(at(9), right, Refused)
-		require.Equal(t, DownOwn, d.Verdict)
+		require.Equal(t, downing.DownOwn, d.Verdict)
 		require.Equal(t, "de", addrs(d.Down))
 		require.Contains(t, d.Why, "didn't get the lease")
 	})
 	t.Run("the minority goes on when it is granted: the others are dead", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), right)
 		r.Step(at(5), right)
-		require.Equal(t, AskLease, r.Step(at(7), right).Verdict)
+		require.Equal(t, downing.AskLease, r.Step(at(7), right).Verdict)
 		require.Equal(t, "abc", addrs(r.Answer(at(7), right, Granted).Down))
 	})
 	t.Run("a side that is leaving asks last", func(t *testing.T) {
-		r, leaving := NewResolver(LeaseMajority{}), view(t, sides("{al cj} | {b}"), 0, "", "")
+		r, leaving := New(downing.LeaseMajority{}), view(t, sides("{al cj} | {b}"), 0, "", "")
 		r.Step(at(0), leaving)
-		require.Equal(t, Nothing, r.Step(at(5), leaving).Verdict)
+		require.Equal(t, downing.Nothing, r.Step(at(5), leaving).Verdict)
 		require.Equal(t, at(9), r.Next())
 	})
 	t.Run("healed while the minority waits", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), right)
 		r.Step(at(5), right)
-		require.Equal(t, Decision{}, r.Step(at(6), membership.ViewOf(whole.State, right.Self)))
+		require.Equal(t, downing.Decision{}, r.Step(at(6), membership.ViewOf(whole.State, right.Self)))
 		require.Zero(t, r.Next())
 	})
 	t.Run("a node that doesn't lead asks too, but later: the leader may be dead", func(t *testing.T) {
 		right := cutOff("d e", "a b c", "d")
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), right)
 		r.Step(at(5), right)
 		require.Equal(t, at(7), r.Next())
 		led := membership.ViewOf(right.State, node("e")) // in this view, d leads
-		require.Equal(t, Decision{}, r.Step(at(6.9), led))
-		require.Equal(t, AskLease, r.Step(at(7), led).Verdict)
-		require.Equal(t, Decision{}, r.Answer(at(7), led, RefusedFor(node("d").String())), "its own side has it")
+		require.Equal(t, downing.Decision{}, r.Step(at(6.9), led))
+		require.Equal(t, downing.AskLease, r.Step(at(7), led).Verdict)
+		require.Equal(t, downing.Decision{}, r.Answer(at(7), led, RefusedFor(node("d").String())), "its own side has it")
 		more := view(t, sides("{a b c} | {d e}"), 1, "", "ab")
-		require.Equal(t, Decision{}, r.Step(at(8), more))
+		require.Equal(t, downing.Decision{}, r.Step(at(8), more))
 		require.Equal(t, at(13), r.Next(), "a change, and another wait")
 	})
 	t.Run("healed while the answer is under way", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), left)
 		r.Step(at(5), left)
-		require.Equal(t, Decision{}, r.Step(at(6), whole))
-		require.Equal(t, Decision{}, r.Answer(at(7), whole, Granted))
+		require.Equal(t, downing.Decision{}, r.Step(at(6), whole))
+		require.Equal(t, downing.Decision{}, r.Answer(at(7), whole, Granted))
 		r.Step(at(8), whole)
 		require.Equal(t, at(48), r.Next())
-		require.Equal(t, FreeLease, r.Step(at(48), whole).Verdict)
+		require.Equal(t, downing.FreeLease, r.Step(at(48), whole).Verdict)
 	})
 	t.Run("another node of the same side has it: that one decides", func(t *testing.T) {
-		r := NewResolver(LeaseMajority{})
+		r := New(downing.LeaseMajority{})
 		r.Step(at(0), left)
 		r.Step(at(5), left)
-		require.Equal(t, Decision{}, r.Answer(at(6), left, RefusedFor(node("b").String())))
-		r = NewResolver(LeaseMajority{})
+		require.Equal(t, downing.Decision{}, r.Answer(at(6), left, RefusedFor(node("b").String())))
+		r = New(downing.LeaseMajority{})
 		r.Step(at(0), left)
 		r.Step(at(5), left)
 		require.Equal(t, "abc", addrs(r.Answer(at(6), left, RefusedFor(node("d").String())).Down))
 	})
 	t.Run("an answer that nobody waits for", func(t *testing.T) {
-		require.Equal(t, Decision{}, NewResolver(LeaseMajority{}).Answer(at(0), left, Granted))
+		require.Equal(t, downing.Decision{}, New(downing.LeaseMajority{}).Answer(at(0), left, Granted))
 	})
 }
 
 func TestASideWithoutEligibleMembersDownsItselfWithoutAskingForTheLease(t *testing.T) {
-	d := LeaseMajority{}.Decide(view(t, sides("{a b} | {cj dw}"), 1, "", ""))
-	require.Equal(t, DownOwn, d.Verdict)
+	d := downing.LeaseMajority{}.Decide(view(t, sides("{a b} | {cj dw}"), 1, "", ""))
+	require.Equal(t, downing.DownOwn, d.Verdict)
 	require.Equal(t, "cd", addrs(d.Down))
-	d = LeaseMajority{Role: "2"}.Decide(view(t, sides("{a b} | {c d}"), 0, "", ""))
-	require.Equal(t, DownOwn, d.Verdict)
+	d = downing.LeaseMajority{Role: "2"}.Decide(view(t, sides("{a b} | {c d}"), 0, "", ""))
+	require.Equal(t, downing.DownOwn, d.Verdict)
 	require.Equal(t, "ab", addrs(d.Down))
 }
 
@@ -188,13 +190,13 @@ func TestOnlyTheSideThatGetsTheLeaseSurvives(t *testing.T) { // SB-1
 		for i := range parts {
 			v := view(t, sides(text), i, "", "")
 			now := time.Unix(1000, 0)
-			res := NewResolver(LeaseMajority{})
+			res := New(downing.LeaseMajority{})
 			res.Step(now, v)
 			d := res.Step(now.Add(7*time.Second), v)
-			if d.Verdict != AskLease {
+			if d.Verdict != downing.AskLease {
 				d = res.Step(now.Add(9*time.Second), v)
 			}
-			require.Equal(t, AskLease, d.Verdict, text)
+			require.Equal(t, downing.AskLease, d.Verdict, text)
 			answer := Refused
 			if i == winner {
 				answer = Granted
@@ -238,7 +240,8 @@ func TestExactlyOneSideOfAPartitionAsksForTheLeaseWithoutDelay(t *testing.T) {
 		var asksAtOnce []string
 		all := sides(c.cut)
 		for i := range all {
-			if d, first := (LeaseMajority{}).decide(view(t, all, i, "", c.broken)); first == nil {
+			v := view(t, all, i, "", c.broken)
+			if d := (downing.LeaseMajority{}).Decide(v); d.Verdict != downing.AskLease || goesFirst(downing.LeaseMajority{}, v) == nil {
 				asksAtOnce = append(asksAtOnce, addrs(d.Otherwise))
 			}
 		}
@@ -251,16 +254,16 @@ func TestExactlyOneSideOfAPartitionAsksForTheLeaseWithoutDelay(t *testing.T) {
 // oldest would survive. KeepMajority and a lease don't have that problem.
 func TestKeepOldestKeepsNobodyIfTheOldestIsAloneAmongThreeSides(t *testing.T) {
 	cut := "{a b c d} | {e} | {f}"
-	require.Equal(t, "{}", survivors(t, KeepOldest{}, cut, "", ""))
-	require.Equal(t, "{e}", survivors(t, KeepOldest{EvenIfAlone: true}, cut, "", ""))
-	require.Equal(t, "{a b c d}", survivors(t, KeepMajority{}, cut, "", ""))
+	require.Equal(t, "{}", survivors(t, downing.KeepOldest{}, cut, "", ""))
+	require.Equal(t, "{e}", survivors(t, downing.KeepOldest{EvenIfAlone: true}, cut, "", ""))
+	require.Equal(t, "{a b c d}", survivors(t, downing.KeepMajority{}, cut, "", ""))
 	together := sides("{a b c d} | {e f}")
 	apart := view(t, sides("{a b c d e f}"), 0, "", "ae be ce de af bf cf df") // what a, b, c and d can know
 	same := view(t, together, 0, "", "")
-	d := KeepOldest{}.Decide(apart)
-	require.Equal(t, KeepOldest{}.Decide(same), d, "a sees the same in both cases")
+	d := downing.KeepOldest{}.Decide(apart)
+	require.Equal(t, downing.KeepOldest{}.Decide(same), d, "a sees the same in both cases")
 	require.Equal(t, "abcd", addrs(d.Down))
-	require.Equal(t, "{e f}", survivors(t, KeepOldest{}, "{a b c d} | {e f}", "", ""))
+	require.Equal(t, "{e f}", survivors(t, downing.KeepOldest{}, "{a b c d} | {e f}", "", ""))
 }
 
 // The oldest member has downed c while it still reached b. But b never heard of that, so b and c
@@ -271,9 +274,9 @@ func TestTheOldestCountsDownedMembersWhenItIsAlone(t *testing.T) {
 		{Node: a, Status: membership.Up, UpNumber: 1}, {Node: b, Status: membership.Up, UpNumber: 2},
 		{Node: node("c"), Status: membership.Down, UpNumber: 3},
 	}
-	verdict := func(members []membership.Member) Verdict {
-		return KeepOldest{}.Decide(membership.ViewOf(membership.Assemble(1, members, [2]membership.Node{a, b}), a)).Verdict
+	verdict := func(members []membership.Member) downing.Verdict {
+		return downing.KeepOldest{}.Decide(membership.ViewOf(membership.Assemble(1, members, [2]membership.Node{a, b}), a)).Verdict
 	}
-	require.Equal(t, DownAll, verdict(members))
-	require.Equal(t, DownOthers, verdict(members[:2]), "after the removal, b knows")
+	require.Equal(t, downing.DownAll, verdict(members))
+	require.Equal(t, downing.DownOthers, verdict(members[:2]), "after the removal, b knows")
 }

@@ -1,4 +1,4 @@
-package downing
+package resolver
 
 import (
 	"runtime/debug"

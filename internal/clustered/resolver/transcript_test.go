@@ -1,4 +1,4 @@
-package downing
+package resolver
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/testing/transcript"
 )
@@ -52,13 +53,13 @@ func (s *script) handle(c transcript.Command) string {
 	s.out.Reset()
 	switch c.Name {
 	case "cluster":
-		strategy := map[string]Strategy{
-			"keep-majority": KeepMajority{}, "keep-oldest": KeepOldest{}, "static-quorum": StaticQuorum{Size: 3}, "lease-majority": LeaseMajority{},
+		strategy := map[string]downing.Strategy{
+			"keep-majority": downing.KeepMajority{}, "keep-oldest": downing.KeepOldest{}, "static-quorum": downing.StaticQuorum{Size: 3}, "lease-majority": downing.LeaseMajority{},
 		}[c.Named["strategy"]]
 		require.NotNil(s.t, strategy, "unknown strategy")
 		s.names = c.Args
 		for _, name := range s.names {
-			s.nodes[name] = &scriptNode{resolver: NewResolver(strategy)}
+			s.nodes[name] = &scriptNode{resolver: New(strategy)}
 		}
 	case "partition":
 		for i, side := range c.Args {
@@ -115,15 +116,15 @@ func (s *script) step() {
 	}
 }
 
-func (s *script) carryOut(name string, d Decision) {
-	if d.Verdict == Nothing {
+func (s *script) carryOut(name string, d downing.Decision) {
+	if d.Verdict == downing.Nothing {
 		return
 	}
 	fmt.Fprintf(&s.out, "%v %s: %v\n", s.now.Sub(scriptStart), name, strings.ReplaceAll(d.String(), ":2551", ""))
 	switch d.Verdict {
-	case FreeLease:
+	case downing.FreeLease:
 		s.holder = ""
-	case AskLease:
+	case downing.AskLease:
 		s.carryOut(name, s.nodes[name].resolver.Answer(s.now, s.view(name), s.acquire(name)))
 	default:
 		for _, other := range s.names { // gossip spreads the decision over the links that work
