@@ -99,13 +99,6 @@ func (c *Cluster) SetAppVersion(v string) error {
 	return nil
 }
 
-// AddSetting adds s to the settings that are compared when a node joins
-// ([membership.Config].Settings), replacing any setting with the same key. It is intended for nodes
-// with [Config.JoinLater] that learn a setting only after they have started; existing members
-// aren't compared again. If s would exceed the limits on the number or size of settings, it is
-// logged and ignored.
-func (c *Cluster) AddSetting(s membership.Setting) { c.daemon.Tell(gossip.AddSetting{Setting: s}) }
-
 // Down declares the member at addr permanently dead. Use it when you know that a node is dead and
 // the downing strategy doesn't down it. If the node is in fact alive, it stops itself when it
 // learns that it was downed. Down returns [ErrNoMember] if no member has the address.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/remoteaccess"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -115,11 +115,11 @@ type Bootstrapper interface {
 type Cluster struct {
 	sys    *actor.System
 	remote *remote.Remote
+	peers  remoteaccess.Handle // internal operations of remote
 	name   string
 	cfg    Config
 	self   membership.Node
 	daemon actor.PID
-	audit  *audit.Audit
 	// lastReceipt opens when the other members have read this node's last messages. It is nil
 	// unless this node was downed. The daemon sets the field before it stops.
 	lastReceipt *actor.Latch
@@ -189,10 +189,6 @@ func (c *Cluster) System() *actor.System { return c.sys }
 
 // Remote returns the remoting of this node.
 func (c *Cluster) Remote() *remote.Remote { return c.remote }
-
-// Audit returns this node's instance of the audit, which detects singletons and shards that run on
-// two nodes at once.
-func (c *Cluster) Audit() *audit.Audit { return c.audit }
 
 // Config returns the configuration of this node with the defaults filled in. In the result, a zero
 // in a field of Remote means that the feature is disabled. Downing is an exception: a zero in one

@@ -8,11 +8,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/clustered/resolver"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
-// comparer exchanges [Declaration] values with other nodes, and reports the differences in
+// comparer exchanges [clusteraccess.Declaration] values with other nodes, and reports the differences in
 // configuration that it finds. It is used only within the turns of the cluster daemon.
 type comparer struct {
 	c          *Cluster
@@ -31,8 +32,8 @@ func (d comparer) declareOwn(cfg Config) error {
 		m.Seeds = nil // any node may form the cluster, so the first seeds needn't match
 	}
 	should := ownSettings(cfg.downing(), cfg.Heartbeat.withDefaults(), m)
-	own := Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
-	if err := own.check(); err != nil {
+	own := clusteraccess.Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
+	if err := checkDeclaration(own); err != nil {
 		return err
 	}
 	if err := d.comparison.declare(own); err != nil {
@@ -43,10 +44,10 @@ func (d comparer) declareOwn(cfg Config) error {
 		return nil
 	}
 	name, _, _ := strings.Cut(strategyText(cfg.downing()), "(")
-	return d.comparison.declare(Declaration{Kind: kindDowning, Name: name, Role: role})
+	return d.comparison.declare(clusteraccess.Declaration{Kind: kindDowning, Name: name, Role: role})
 }
 
-func (d comparer) declare(ctx *actor.Context, decl Declaration) {
+func (d comparer) declare(ctx *actor.Context, decl clusteraccess.Declaration) {
 	if err := d.comparison.declare(decl); err != nil {
 		ctx.Log().Warn().Err(err).Msg("declaration")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
@@ -28,13 +29,13 @@ const (
 	kindDowning = "downing strategy"
 )
 
-// comparison finds the differences between this node's declarations (see [Declaration]) and those
+// comparison finds the differences between this node's declarations and those
 // of other nodes. It does no I/O; [comparer] drives it.
 type comparison struct {
 	self membership.Node
 	// own describes how this node has configured each distributed component, such as a singleton.
 	// It is sorted by kind and name.
-	own    []Declaration
+	own    []clusteraccess.Declaration
 	digest uint64
 	view   membership.View
 	// peers holds the members that have sent their component settings for comparison, sorted by
@@ -56,7 +57,7 @@ type comparedPeer struct {
 	// knows is the hash of this node's component settings, as the peer last received them. If it is
 	// outdated, this node sends the settings again.
 	knows        uint64
-	declarations []Declaration
+	declarations []clusteraccess.Declaration
 }
 
 // difference is a configuration problem found by comparing nodes: a setting with different values,
@@ -87,13 +88,13 @@ func newComparison(self membership.Node) *comparison {
 
 // declare adds a declaration of this node, or replaces the earlier one with the same kind
 // and name.
-func (a *comparison) declare(d Declaration) error {
+func (a *comparison) declare(d clusteraccess.Declaration) error {
 	i, ok := slices.BinarySearchFunc(a.own, d, compareDeclarations)
 	switch {
 	case ok:
 		a.own[i] = d
 	case len(a.own) >= maxDeclarations:
-		return fmt.Errorf("%s is compared with no other node: %d declarations are allowed", d.title(), maxDeclarations)
+		return fmt.Errorf("%s is compared with no other node: %d declarations are allowed", titleOf(d), maxDeclarations)
 	default:
 		a.own = slices.Insert(a.own, i, d)
 	}
@@ -109,7 +110,7 @@ func (a *comparison) setView(v membership.View) {
 }
 
 // due returns the nodes in neighbours to which this node must send its component settings (see
-// [Declaration]), because they haven't confirmed the current version yet.
+// [clusteraccess.Declaration]), because they haven't confirmed the current version yet.
 func (a *comparison) due(neighbours []membership.Node) (tell []membership.Node) {
 	for _, n := range neighbours {
 		if p := a.peer(n); (p == nil || p.knows != a.digest) && len(tell) < maxPeers {
@@ -235,7 +236,7 @@ func isUpOrWeaklyUp(m membership.Member) bool {
 
 // checkHosts returns a difference if no member can run the component d, because none has its role
 // or because all members with the role are proxies.
-func (a *comparison) checkHosts(d Declaration) []difference {
+func (a *comparison) checkHosts(d clusteraccess.Declaration) []difference {
 	hosts, proxies := 0, 0
 	for _, m := range a.view.Members() {
 		if !isUpOrWeaklyUp(m) || !m.HasRole(d.Role) {
@@ -252,30 +253,30 @@ func (a *comparison) checkHosts(d Declaration) []difference {
 		if d.Kind == kindDowning {
 			nobody = "no member counts in a downing decision, so a partition stops all nodes"
 		}
-		return []difference{{about: d.title() + " hosts", after: vacantFor, text: fmt.Sprintf(
-			"%s is for members with the role %q, which no member has: %s; correct the role, or start nodes with it", d.title(), d.Role, nobody)}}
+		return []difference{{about: titleOf(d) + " hosts", after: vacantFor, text: fmt.Sprintf(
+			"%s is for members with the role %q, which no member has: %s; correct the role, or start nodes with it", titleOf(d), d.Role, nobody)}}
 	case hosts == proxies:
-		return []difference{{about: d.title() + " hosts", absent: true, after: vacantFor, text: fmt.Sprintf(
-			"%s only sends, on all members that could run it: nobody runs it; start it on some of them without ProxyOnly", d.title())}}
+		return []difference{{about: titleOf(d) + " hosts", absent: true, after: vacantFor, text: fmt.Sprintf(
+			"%s only sends, on all members that could run it: nobody runs it; start it on some of them without ProxyOnly", titleOf(d))}}
 	}
 	return nil
 }
 
 // declaredBy returns node n's declaration with the same kind and name as d, or false if none is
 // known.
-func (a *comparison) declaredBy(n membership.Node, d Declaration) (Declaration, bool) {
+func (a *comparison) declaredBy(n membership.Node, d clusteraccess.Declaration) (clusteraccess.Declaration, bool) {
 	if n == a.self {
 		return find(a.own, d)
 	}
 	if p := a.peer(n); p != nil && p.digest != 0 {
 		return find(p.declarations, d)
 	}
-	return Declaration{}, false
+	return clusteraccess.Declaration{}, false
 }
 
 // checkSettings returns a difference for each of the given settings of d that has another value on
 // some peer. If must is true, being in the minority makes this node unready.
-func (a *comparison) checkSettings(d Declaration, settings []membership.Setting, must bool) (found []difference) {
+func (a *comparison) checkSettings(d clusteraccess.Declaration, settings []membership.Setting, must bool) (found []difference) {
 	for _, s := range settings {
 		votes := map[string][]membership.Node{s.Value: {a.self}}
 		var odd []string
@@ -297,9 +298,9 @@ func (a *comparison) checkSettings(d Declaration, settings []membership.Setting,
 			}
 		}
 		if len(odd) > 0 {
-			found = append(found, difference{about: d.title() + " " + s.Key, wrong: must && !a.hasMajority(s.Value, votes), after: differsFor, text: fmt.Sprintf(
+			found = append(found, difference{about: titleOf(d) + " " + s.Key, wrong: must && !a.hasMajority(s.Value, votes), after: differsFor, text: fmt.Sprintf(
 				"%s has different settings: %s is %s on this node (%s), and %s; give all nodes the same, and restart those that differ",
-				d.title(), s.Key, setting.Show(here), a.self.Addr, some(odd))})
+				titleOf(d), s.Key, setting.Show(here), a.self.Addr, some(odd))})
 		}
 	}
 	return found
@@ -330,7 +331,7 @@ func (a *comparison) hasMajority(value string, votes map[string][]membership.Nod
 
 // missingElsewhere returns a difference if any peers have the role of the component d but haven't
 // started it.
-func (a *comparison) missingElsewhere(d Declaration) []difference {
+func (a *comparison) missingElsewhere(d clusteraccess.Declaration) []difference {
 	var without []string
 	for _, p := range a.peers {
 		m, _ := a.view.Member(p.node)
@@ -341,14 +342,14 @@ func (a *comparison) missingElsewhere(d Declaration) []difference {
 	if len(without) == 0 {
 		return nil
 	}
-	return []difference{{about: d.title() + " elsewhere", after: differsFor, text: fmt.Sprintf("%s was started on this node (%s) and not on %s: start it under this name on all members%s",
-		d.title(), a.self.Addr, some(without), withRole(d.Role))}}
+	return []difference{{about: titleOf(d) + " elsewhere", after: differsFor, text: fmt.Sprintf("%s was started on this node (%s) and not on %s: start it under this name on all members%s",
+		titleOf(d), a.self.Addr, some(without), withRole(d.Role))}}
 }
 
 // missingHere returns a difference for each component that peers have started, and that this node
 // should have started too but hasn't.
 func (a *comparison) missingHere(self membership.Member) (found []difference) {
-	var missing []Declaration
+	var missing []clusteraccess.Declaration
 	for _, p := range a.peers {
 		for _, d := range p.declarations {
 			_, here := find(a.own, d)
@@ -375,9 +376,9 @@ func (a *comparison) missingHere(self membership.Member) (found []difference) {
 			}
 		}
 		most := len(with) > lacking || len(with) == lacking && oldest.Older(self)
-		found = append(found, difference{about: d.title() + " here", absent: sameVersion && most, after: differsFor, text: fmt.Sprintf(
+		found = append(found, difference{about: titleOf(d) + " here", absent: sameVersion && most, after: differsFor, text: fmt.Sprintf(
 			"%s was started on %s and not on this node (%s): start it under this name on all members%s",
-			d.title(), some(with), a.self.Addr, withRole(d.Role))})
+			titleOf(d), some(with), a.self.Addr, withRole(d.Role))})
 	}
 	return found
 }

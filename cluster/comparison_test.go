@@ -9,20 +9,21 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
 // part is a member with the settings that it declares.
 type part struct {
 	role, version string
-	declares      []Declaration
+	declares      []clusteraccess.Declaration
 }
 
-func sharded(name, role, shards string) Declaration {
-	return Declaration{Kind: "sharding", Name: name, Role: role, Everywhere: true, Must: []membership.Setting{{Key: "Role", Value: role}, {Key: "Shards", Value: shards}}}
+func sharded(name, role, shards string) clusteraccess.Declaration {
+	return clusteraccess.Declaration{Kind: "sharding", Name: name, Role: role, Everywhere: true, Must: []membership.Setting{{Key: "Role", Value: role}, {Key: "Shards", Value: shards}}}
 }
 
-func proxy(d Declaration) Declaration { d.Proxy = true; return d }
+func proxy(d clusteraccess.Declaration) clusteraccess.Declaration { d.Proxy = true; return d }
 
 // compareAll lets nodes, oldest first, exchange messages until none has more to send. It
 // returns the differences that each of them finds after some seconds.
@@ -96,80 +97,80 @@ func viewOfParts(parts []part) membership.View {
 
 func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 	ent := sharded("ent", "", "128")
-	clerk := Declaration{Kind: "singleton", Name: "clerk", Everywhere: true}
-	clrk := Declaration{Kind: "singleton", Name: "clrk", Everywhere: true}
-	lenient := Declaration{Kind: "cluster", Name: "c", Should: []membership.Setting{{Key: "Heartbeat.Every", Value: "1s"}}}
-	slow := Declaration{Kind: "cluster", Name: "c", Should: []membership.Setting{{Key: "Heartbeat.Every", Value: "9s"}}}
+	clerk := clusteraccess.Declaration{Kind: "singleton", Name: "clerk", Everywhere: true}
+	clrk := clusteraccess.Declaration{Kind: "singleton", Name: "clrk", Everywhere: true}
+	lenient := clusteraccess.Declaration{Kind: "cluster", Name: "c", Should: []membership.Setting{{Key: "Heartbeat.Every", Value: "1s"}}}
+	slow := clusteraccess.Declaration{Kind: "cluster", Name: "c", Should: []membership.Setting{{Key: "Heartbeat.Every", Value: "9s"}}}
 	for _, c := range []struct {
 		title string
 		nodes []part
 		says  []string // reported by each node, in part; "": nothing
 		wrong []bool
 	}{
-		{"all alike", []part{{declares: []Declaration{ent}}, {declares: []Declaration{ent}}}, []string{"", ""}, []bool{false, false}},
+		{"all alike", []part{{declares: []clusteraccess.Declaration{ent}}, {declares: []clusteraccess.Declaration{ent}}}, []string{"", ""}, []bool{false, false}},
 		{
 			"another number of shards on one of three",
-			[]part{{declares: []Declaration{ent}}, {declares: []Declaration{ent}}, {declares: []Declaration{sharded("ent", "", "64")}}},
+			[]part{{declares: []clusteraccess.Declaration{ent}}, {declares: []clusteraccess.Declaration{ent}}, {declares: []clusteraccess.Declaration{sharded("ent", "", "64")}}},
 			[]string{`sharding "ent" has different settings: Shards is 128 on this node (n1:1), and 64 on n3:1; give all nodes the same`, "64 on n3:1", "Shards is 64 on this node (n3:1), and 128 on n1:1, 128 on n2:1"},
 			[]bool{false, false, true},
 		},
 		{
 			"of two nodes the younger one is wrong",
-			[]part{{declares: []Declaration{ent}}, {declares: []Declaration{sharded("ent", "", "64")}}},
+			[]part{{declares: []clusteraccess.Declaration{ent}}, {declares: []clusteraccess.Declaration{sharded("ent", "", "64")}}},
 			[]string{"64 on n2:1", "128 on n1:1"},
 			[]bool{false, true},
 		},
 		{
 			"another role",
-			[]part{{"x", "", []Declaration{sharded("ent", "x", "1")}}, {"x", "", []Declaration{sharded("ent", "x", "1")}}, {"x", "", []Declaration{sharded("ent", "", "1")}}},
+			[]part{{"x", "", []clusteraccess.Declaration{sharded("ent", "x", "1")}}, {"x", "", []clusteraccess.Declaration{sharded("ent", "x", "1")}}, {"x", "", []clusteraccess.Declaration{sharded("ent", "", "1")}}},
 			[]string{`Role is x on this node (n1:1), and "" on n3:1`, `"" on n3:1`, `Role is "" on this node (n3:1), and x on n1:1`},
 			[]bool{false, false, true},
 		},
 		{
 			"not started on one of three",
-			[]part{{declares: []Declaration{ent}}, {declares: []Declaration{ent}}, {}},
+			[]part{{declares: []clusteraccess.Declaration{ent}}, {declares: []clusteraccess.Declaration{ent}}, {}},
 			[]string{`sharding "ent" was started on this node (n1:1) and not on n3:1: start it under this name on all members`, "not on n3:1", `was started on n1:1, n2:1 and not on this node (n3:1)`},
 			[]bool{false, false, false},
 		},
 		{
 			"not needed where the role is another",
-			[]part{{"x", "", []Declaration{sharded("ent", "x", "1")}}, {"y", "", nil}},
+			[]part{{"x", "", []clusteraccess.Declaration{sharded("ent", "x", "1")}}, {"y", "", nil}},
 			[]string{"", ""},
 			[]bool{false, false},
 		},
 		{
 			"in a rolling update the old nodes lack a new component, and are ready all the same",
-			[]part{{"", "1.0", nil}, {"", "1.1", []Declaration{ent}}, {"", "1.1", []Declaration{ent}}},
+			[]part{{"", "1.0", nil}, {"", "1.1", []clusteraccess.Declaration{ent}}, {"", "1.1", []clusteraccess.Declaration{ent}}},
 			[]string{"not on this node (n1:1)", "not on n1:1", "not on n1:1"},
 			[]bool{false, false, false},
 		},
 		{
 			"a role that nobody has",
-			[]part{{"x", "", []Declaration{sharded("ent", "ghost", "1")}}},
+			[]part{{"x", "", []clusteraccess.Declaration{sharded("ent", "ghost", "1")}}},
 			[]string{`sharding "ent" is for members with the role "ghost", which no member has: nobody runs it; correct the role, or start nodes with it`},
 			[]bool{false},
 		},
 		{
 			"a downing role that nobody has",
-			[]part{{"x", "", []Declaration{{Kind: kindDowning, Name: "keep-majority", Role: "ghost"}}}},
+			[]part{{"x", "", []clusteraccess.Declaration{{Kind: kindDowning, Name: "keep-majority", Role: "ghost"}}}},
 			[]string{`downing strategy "keep-majority" is for members with the role "ghost", which no member has: no member counts in a downing decision`},
 			[]bool{false},
 		},
 		{
-			"only proxies", []part{{declares: []Declaration{proxy(ent)}}, {declares: []Declaration{proxy(ent)}}},
+			"only proxies", []part{{declares: []clusteraccess.Declaration{proxy(ent)}}, {declares: []clusteraccess.Declaration{proxy(ent)}}},
 			[]string{`sharding "ent" only sends, on all members that could run it`, "only sends"},
 			[]bool{false, false},
 		},
-		{"a proxy and a host", []part{{declares: []Declaration{proxy(ent)}}, {declares: []Declaration{ent}}}, []string{"", ""}, []bool{false, false}},
+		{"a proxy and a host", []part{{declares: []clusteraccess.Declaration{proxy(ent)}}, {declares: []clusteraccess.Declaration{ent}}}, []string{"", ""}, []bool{false, false}},
 		{
 			"settings that should be the same",
-			[]part{{declares: []Declaration{lenient}}, {declares: []Declaration{lenient}}, {declares: []Declaration{slow}}},
+			[]part{{declares: []clusteraccess.Declaration{lenient}}, {declares: []clusteraccess.Declaration{lenient}}, {declares: []clusteraccess.Declaration{slow}}},
 			[]string{"9s on n3:1", "9s on n3:1", "Heartbeat.Every is 9s on this node"},
 			[]bool{false, false, false},
 		},
 		{
 			"a misspelled name",
-			[]part{{declares: []Declaration{clerk}}, {declares: []Declaration{clerk}}, {declares: []Declaration{clrk}}},
+			[]part{{declares: []clusteraccess.Declaration{clerk}}, {declares: []clusteraccess.Declaration{clerk}}, {declares: []clusteraccess.Declaration{clrk}}},
 			[]string{`singleton "clerk" was started on this node`, `singleton "clerk" was started on this node`, `singleton "clerk" was started on n1:1, n2:1 and not on this node (n3:1)`},
 			[]bool{false, false, false},
 		},
@@ -194,9 +195,9 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 func TestAllNodesOfALargeClusterDetectOneNodesDifferentSetting(t *testing.T) {
 	parts := make([]part, 30)
 	for i := range parts {
-		parts[i].declares = []Declaration{sharded("ent", "", "128")}
+		parts[i].declares = []clusteraccess.Declaration{sharded("ent", "", "128")}
 	}
-	parts[17].declares = []Declaration{sharded("ent", "", "64")}
+	parts[17].declares = []clusteraccess.Declaration{sharded("ent", "", "64")}
 	v := viewOfParts(parts)
 	by := map[membership.Node]*comparison{}
 	for i, m := range v.ByAge("") {
@@ -223,7 +224,7 @@ func TestAllNodesOfALargeClusterDetectOneNodesDifferentSetting(t *testing.T) {
 }
 
 func TestBothNodesReportThatTheirSettingsAgreeAgain(t *testing.T) {
-	all, differs := compareAll(t, part{declares: []Declaration{sharded("ent", "", "128")}}, part{declares: []Declaration{sharded("ent", "", "64")}})
+	all, differs := compareAll(t, part{declares: []clusteraccess.Declaration{sharded("ent", "", "128")}}, part{declares: []clusteraccess.Declaration{sharded("ent", "", "64")}})
 	require.Len(t, differs[1], 1)
 	require.NoError(t, all[1].declare(sharded("ent", "", "128")))
 	now := time.Unix(5000, 0)
@@ -240,17 +241,17 @@ func TestBothNodesReportThatTheirSettingsAgreeAgain(t *testing.T) {
 func TestProfilesAreBounded(t *testing.T) {
 	a := newComparison(membership.Node{Addr: "a:1", UID: 1})
 	for i := range maxDeclarations {
-		require.NoError(t, a.declare(Declaration{Kind: "k", Name: fmt.Sprintf("%04d", i)}))
+		require.NoError(t, a.declare(clusteraccess.Declaration{Kind: "k", Name: fmt.Sprintf("%04d", i)}))
 	}
-	require.ErrorContains(t, a.declare(Declaration{Kind: "k", Name: "x"}), "declarations are allowed")
+	require.ErrorContains(t, a.declare(clusteraccess.Declaration{Kind: "k", Name: "x"}), "declarations are allowed")
 	require.False(t, a.heard(profile{From: membership.Node{Addr: "stranger:1", UID: 9}, Digest: 1}), "no member")
-	b, err := profile{From: a.self, Digest: 1, Declarations: []Declaration{{Kind: "b", Name: "b"}, {Kind: "a", Name: "a"}}}.AppendWire(codec.Scope{}, nil)
+	b, err := profile{From: a.self, Digest: 1, Declarations: []clusteraccess.Declaration{{Kind: "b", Name: "b"}, {Kind: "a", Name: "a"}}}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
 	var m profile
 	require.ErrorContains(t, m.DecodeWire(codec.Scope{}, b), "out of bounds or of order")
 	for cut := range b {
 		require.Error(t, m.DecodeWire(codec.Scope{}, b[:cut]))
 	}
-	require.ErrorContains(t, Declaration{Kind: "k"}.check(), "want 1 to")
-	require.ErrorContains(t, Declaration{Kind: "k", Name: "n", Must: make([]membership.Setting, 17)}.check(), "at most")
+	require.ErrorContains(t, checkDeclaration(clusteraccess.Declaration{Kind: "k"}), "want 1 to")
+	require.ErrorContains(t, checkDeclaration(clusteraccess.Declaration{Kind: "k", Name: "n", Must: make([]membership.Setting, 17)}), "at most")
 }

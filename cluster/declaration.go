@@ -10,28 +10,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/wire"
 )
-
-// Declaration describes how this node has configured a distributed component, such as a singleton.
-// Nodes compare their declarations to detect configuration mistakes; see [Cluster.Declare].
-type Declaration struct {
-	// Kind and Name identify the component, such as "singleton" and "clerk": 1 to 128
-	// bytes each.
-	Kind, Name string
-	// Role is the role of the nodes that run the component; "" means all nodes. A role
-	// that no member has is logged.
-	Role string
-	// Everywhere specifies that every node that has Role must start the component.
-	Everywhere bool
-	// Proxy specifies that this node only sends messages to the component, and never hosts it,
-	// whatever the node's roles.
-	Proxy bool
-	// Must lists the settings that have to be equal on all nodes for the component to work. Should
-	// lists the settings for which a mismatch only causes a warning. Each list may have at most 15
-	// settings, of at most 1024 bytes each.
-	Must, Should []membership.Setting
-}
 
 // Limits on the number of a node's declarations, the bytes in a kind or name, the number of
 // settings in a list, and the bytes in one setting.
@@ -42,22 +23,11 @@ const (
 	maxSetting      = 1024
 )
 
-// Declare registers a component of this node, so that its configuration is compared with that on
-// other nodes. The comparison starts with this node's monitors and the members that it monitors (by
-// default up to nine of each), and then includes further members in turn. It checks that the role
-// and the settings are equal, that at least one member has the role, and, if d.Everywhere is set,
-// that all nodes with the role have started the component.
-//
-// A difference that lasts for some seconds is logged on both nodes, once per change, with the
-// remedy. A different role, or a different setting in Must, also makes [Cluster.Ready] fail on the
-// node in the minority, or on the younger of two nodes. A missing component, or a role that no
-// member has, doesn't affect readiness, because both can occur during a rolling update or scaling.
-//
-// A declaration can't be withdrawn, but a later one with the same kind and name replaces it.
-func (c *Cluster) Declare(d Declaration) error {
+// declare implements clusteraccess.Handle.Declare.
+func (c *Cluster) declare(d clusteraccess.Declaration) error {
 	d.Must = append([]membership.Setting{{Key: "Role", Value: d.Role}}, d.Must...)
-	if err := d.check(); err != nil {
-		return fmt.Errorf("declare %s: %w", d.title(), err)
+	if err := checkDeclaration(d); err != nil {
+		return fmt.Errorf("declare %s: %w", titleOf(d), err)
 	}
 	if !d.Proxy && (d.Role == "" || slices.Contains(c.Config().Roles, d.Role)) {
 		component.SetHostRole(c.System(), d.Kind, d.Name, d.Role)
@@ -66,7 +36,7 @@ func (c *Cluster) Declare(d Declaration) error {
 	return nil
 }
 
-func (d Declaration) check() error {
+func checkDeclaration(d clusteraccess.Declaration) error {
 	var errs []error
 	for _, s := range []string{d.Kind, d.Name} {
 		if s == "" || len(s) > maxDeclared {
@@ -86,17 +56,17 @@ func (d Declaration) check() error {
 	return errors.Join(errs...)
 }
 
-// title returns the component's kind and name, for errors and log messages.
-func (d Declaration) title() string { return fmt.Sprintf("%s %q", d.Kind, d.Name) }
+// titleOf returns the component's kind and name, for errors and log messages.
+func titleOf(d clusteraccess.Declaration) string { return fmt.Sprintf("%s %q", d.Kind, d.Name) }
 
-func compareDeclarations(a, b Declaration) int {
+func compareDeclarations(a, b clusteraccess.Declaration) int {
 	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 }
 
-func find(all []Declaration, like Declaration) (Declaration, bool) {
+func find(all []clusteraccess.Declaration, like clusteraccess.Declaration) (clusteraccess.Declaration, bool) {
 	i, ok := slices.BinarySearchFunc(all, like, compareDeclarations)
 	if !ok {
-		return Declaration{}, false
+		return clusteraccess.Declaration{}, false
 	}
 	return all[i], true
 }
@@ -107,18 +77,18 @@ type profile struct {
 	// Digest is the hash of the sender's declarations. Known is the hash of the receiver's
 	// declarations as the sender last received them, or 0 if it has received none.
 	Digest, Known uint64
-	Declarations  []Declaration // the sender's declarations, sorted by kind and name
+	Declarations  []clusteraccess.Declaration // the sender's declarations, sorted by kind and name
 }
 
-// declared is the message with which [Cluster.Declare] passes a declaration to the daemon.
-type declared struct{ Declaration }
+// declared is the message with which [Cluster.declare] passes a declaration to the daemon.
+type declared struct{ clusteraccess.Declaration }
 
 func (m profile) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUint64(wire.AppendUint64(m.From.Append(b), m.Digest), m.Known)
 	return appendDeclarations(b, m.Declarations), nil
 }
 
-func appendDeclarations(b []byte, all []Declaration) []byte {
+func appendDeclarations(b []byte, all []clusteraccess.Declaration) []byte {
 	b = wire.AppendUvarint(b, uint64(len(all)))
 	for _, d := range all {
 		b = wire.AppendString(wire.AppendString(wire.AppendString(b, d.Kind), d.Name), d.Role)
@@ -134,7 +104,7 @@ func appendDeclarations(b []byte, all []Declaration) []byte {
 }
 
 // digestOf returns the digest of declarations. It is never 0, which means unknown.
-func digestOf(all []Declaration) uint64 {
+func digestOf(all []clusteraccess.Declaration) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(appendDeclarations(nil, all)) // writing to a hash never fails
 	return max(h.Sum64(), 1)
@@ -152,12 +122,12 @@ func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 		r.Fail("%d declarations, at most %d are allowed", n, maxDeclarations)
 	}
 	for range n {
-		d := Declaration{Kind: r.String(), Name: r.String(), Role: r.String(), Everywhere: r.Bool(), Proxy: r.Bool()}
+		d := clusteraccess.Declaration{Kind: r.String(), Name: r.String(), Role: r.String(), Everywhere: r.Bool(), Proxy: r.Bool()}
 		d.Must, d.Should = readSettings(r), readSettings(r)
 		if r.Err() != nil {
 			return r.Err()
 		}
-		if d.check() != nil || len(d.Role) > maxDeclared || len(m.Declarations) > 0 && compareDeclarations(m.Declarations[len(m.Declarations)-1], d) >= 0 {
+		if checkDeclaration(d) != nil || len(d.Role) > maxDeclared || len(m.Declarations) > 0 && compareDeclarations(m.Declarations[len(m.Declarations)-1], d) >= 0 {
 			r.Fail("declaration %.64q %.64q out of bounds or of order", d.Kind, d.Name)
 			return r.Err()
 		}

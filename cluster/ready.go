@@ -24,8 +24,8 @@ const heldText = "entities and singletons wait after a pause of this process, un
 // Otherwise it returns an error that wraps [ErrNotReady] and explains the cause and the remedy:
 //
 //   - for a node that hasn't joined, what each seed answered or which members don't answer;
-//   - for a member, which components have other settings than on most nodes ([Cluster.Declare]), which
-//     check of [Cluster.ReadyWhen] fails, or that it waits for the other members after a pause;
+//   - for a member, which components have other settings than on most nodes, which check of
+//     [Cluster.ReadyWhen] fails, or that it waits for the other members after a pause;
 //   - for a former member, why its membership ended.
 //
 // A role that no member has, or a component that some members lack, doesn't affect readiness.

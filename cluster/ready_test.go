@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/internal/testing/ports"
 	"github.com/troupe-go/troupe/remote"
@@ -197,22 +198,22 @@ func otherClusters(t *testing.T, n *cluster.Cluster) <-chan membership.OtherClus
 // odd one isn't ready until that is corrected.
 func TestDifferentDeclarationsAreReported(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
-		part := func(shards string) cluster.Declaration {
-			return cluster.Declaration{Kind: "sharding", Name: "ent", Everywhere: true, Must: []membership.Setting{{Key: "Shards", Value: shards}}}
+		part := func(shards string) clusteraccess.Declaration {
+			return clusteraccess.Declaration{Kind: "sharding", Name: "ent", Everywhere: true, Must: []membership.Setting{{Key: "Shards", Value: shards}}}
 		}
 		nodes := w.Start("a:1", "b:1", "c:1")
 		for i, n := range nodes {
-			require.NoError(t, n.Declare(part([]string{"128", "128", "64"}[i])))
+			require.NoError(t, clusteraccess.Of(n.System()).Declare(part([]string{"128", "128", "64"}[i])))
 		}
 		<-time.After(6 * time.Second)
 		require.NoError(t, nodes[0].Ready())
 		require.NoError(t, nodes[1].Ready())
 		require.ErrorIs(t, nodes[2].Ready(), cluster.ErrNotReady)
 		require.ErrorContains(t, nodes[2].Ready(), `sharding "ent" has different settings: Shards is 64 on this node (c:1), and 128 on a:1, 128 on b:1`)
-		require.NoError(t, nodes[2].Declare(part("128")))
+		require.NoError(t, clusteraccess.Of(nodes[2].System()).Declare(part("128")))
 		<-time.After(6 * time.Second)
 		require.NoError(t, nodes[2].Ready())
-		require.ErrorContains(t, nodes[0].Declare(cluster.Declaration{Kind: "x"}), "want 1 to 128 bytes")
+		require.ErrorContains(t, clusteraccess.Of(nodes[0].System()).Declare(clusteraccess.Declaration{Kind: "x"}), "want 1 to 128 bytes")
 
 		late := w.Open("d:1", func(c *clustertest.Config) { c.Downing = downing.KeepMajority{Role: "ghost"} })
 		<-time.After(15 * time.Second)
@@ -224,10 +225,10 @@ func TestAComponentThatIsMissingElsewhereLeavesNodesReady(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.KeepMajority{Role: "ghost"} }
 		nodes := w.Start("a:1", "b:1", "c:1")
-		added := cluster.Declaration{Kind: "sharding", Name: "added", Everywhere: true}
+		added := clusteraccess.Declaration{Kind: "sharding", Name: "added", Everywhere: true}
 		for _, n := range nodes[1:] {
-			require.NoError(t, n.Declare(cluster.Declaration{Kind: "singleton", Name: "reports", Role: "batch", Everywhere: true}))
-			require.NoError(t, n.Declare(added))
+			require.NoError(t, clusteraccess.Of(n.System()).Declare(clusteraccess.Declaration{Kind: "singleton", Name: "reports", Role: "batch", Everywhere: true}))
+			require.NoError(t, clusteraccess.Of(n.System()).Declare(added))
 		}
 		<-time.After(12 * time.Second)
 		for _, n := range nodes {
@@ -236,7 +237,7 @@ func TestAComponentThatIsMissingElsewhereLeavesNodesReady(t *testing.T) {
 		board := component.FaultsOf(nodes[0].System())
 		require.Len(t, board.Faults(component.Absent), 1)
 		require.Contains(t, board.Faults(component.Absent)[0].Reason, `"added" was started on b:1, c:1 and not on this node`)
-		require.NoError(t, nodes[0].Declare(added))
+		require.NoError(t, clusteraccess.Of(nodes[0].System()).Declare(added))
 		<-time.After(2 * time.Second)
 		require.Empty(t, board.Faults(component.Absent))
 	})
@@ -271,7 +272,7 @@ func TestNilChecksAreIgnored(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		n := w.Open("a:1")
 		n.ReadyWhen("nothing", nil)
-		n.Audit().Add("nothing", nil)
+		clusteraccess.Of(n.System()).Audit.Add("nothing", nil)
 		w.AwaitUp(time.Minute)
 		time.Sleep(time.Minute) // the audit runs
 		require.NoError(t, n.Ready())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
@@ -94,7 +95,7 @@ func minimumText(members int, roles map[string]int) string {
 // compared returns the values of the setting key in the declarations own and other. They are the
 // normalized values if both declarations provide one, and otherwise the raw strings. ok is false if
 // there is nothing to compare under key.
-func compared(own, other Declaration, key string) (mine, theirs string, ok bool) {
+func compared(own, other clusteraccess.Declaration, key string) (mine, theirs string, ok bool) {
 	if of, isValue := setting.KeyOfValue(key); isValue {
 		if _, ok := valueOf(own, of); ok {
 			return "", "", false // a normalized value is compared under its setting's main key
@@ -110,7 +111,7 @@ func compared(own, other Declaration, key string) (mine, theirs string, ok bool)
 	return "", "", false
 }
 
-func valueOf(d Declaration, key string) (string, bool) {
+func valueOf(d clusteraccess.Declaration, key string) (string, bool) {
 	for _, settings := range [][]membership.Setting{d.Must, d.Should} {
 		for _, s := range settings {
 			if s.Key == key {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
@@ -75,7 +76,7 @@ func TestTextsOfTheClustersSettingsAreFrozen(t *testing.T) {
 
 func TestDeclaredSettingsAreComparedByValue(t *testing.T) {
 	node := func(s downing.Strategy, m membership.Config) part {
-		return part{declares: []Declaration{{Kind: kindCluster, Name: "c", Should: ownSettings(s, Heartbeat{}.withDefaults(), m)}}}
+		return part{declares: []clusteraccess.Declaration{{Kind: kindCluster, Name: "c", Should: ownSettings(s, Heartbeat{}.withDefaults(), m)}}}
 	}
 	first := node(downing.KeepMajority{UnstableFor: -1}, membership.Config{YieldFor: -1})
 	for title, c := range map[string]struct {

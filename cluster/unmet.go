@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/remoteaccess"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -71,6 +72,7 @@ func (s unmetSilence) judge(now time.Time, f unmetFacts) (unmetSilence, unmetVer
 // incarnation, so the limits of those queues bound the list too.
 type unmetNodes struct {
 	remote  *remote.Remote
+	peers   remoteaccess.Handle
 	zoned   bool
 	waiting []unmetNode
 }
@@ -93,7 +95,7 @@ func (u *unmetNodes) receive(ctx *actor.Context, v membership.View, others []mem
 	var undecided []unmetNode
 	next := unmetCheckEvery
 	for _, n := range u.waiting {
-		if u.remote.PeerUID(n.Node.Addr) == n.Node.UID {
+		if u.peers.PeerUID(n.Node.Addr) == n.Node.UID {
 			continue // it has answered, and the event is still on its way
 		}
 		f := unmetFacts{watched: n.IsWatched(), seesAll: seesAll}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
@@ -22,7 +23,7 @@ var commands = []struct {
 	{"troupe.cluster.PrepareShutdown.v1", "", PrepareShutdown{}},
 	{"troupe.cluster.ForgetZone.v1", "027573", ForgetZone{Zone: "us"}},
 	{"troupe.cluster.Accepted.v1", "", Accepted{}},
-	{"troupe.cluster.Profile.v1", "03613a3100000000000000020000000000000003000000000000000401087368617264696e6703656e74017801000106536861726473013801016b00", profile{From: membership.Node{Addr: "a:1", UID: 2}, Digest: 3, Known: 4, Declarations: []Declaration{{
+	{"troupe.cluster.Profile.v1", "03613a3100000000000000020000000000000003000000000000000401087368617264696e6703656e74017801000106536861726473013801016b00", profile{From: membership.Node{Addr: "a:1", UID: 2}, Digest: 3, Known: 4, Declarations: []clusteraccess.Declaration{{
 		Kind: "sharding", Name: "ent", Role: "x", Everywhere: true, Must: []membership.Setting{{Key: "Shards", Value: "8"}}, Should: []membership.Setting{{Key: "k", Value: ""}},
 	}}}},
 }

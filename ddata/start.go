@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -51,7 +52,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	if err := errors.Join(d.planLeave(), component.Put(d.sys, cfg.name(), d)); err != nil {
 		return nil, err
 	}
-	return d, cl.Declare(cluster.Declaration{
+	return d, clusteraccess.Of(cl.System()).Declare(clusteraccess.Declaration{
 		Kind: declaredKind, Name: cfg.name(), Role: cfg.Role, Everywhere: cfg.Role != "",
 		Should: cfg.compared(),
 	})
@@ -123,6 +124,6 @@ func newData(cl *cluster.Cluster, cfg Config, formerNodes int) *Data {
 // answered.
 const resendEvery = 500 * time.Millisecond
 
-// declaredKind identifies distributed data in a [cluster.Declaration]. Nodes compare the text, so
+// declaredKind identifies distributed data in a [clusteraccess.Declaration]. Nodes compare the text, so
 // it must not change.
 const declaredKind = "shared data"

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
@@ -220,7 +221,7 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 // and fenced writes.
 func (m *metrics) ofOwners(cl *cluster.Cluster) {
 	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.",
-		sampleValue(cl.Audit().Found()))
+		sampleValue(clusteraccess.Of(cl.System()).Audit.Found()))
 	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(component.Fenced(cl.System()).Load()))
 }
 

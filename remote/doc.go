@@ -27,7 +27,7 @@
 //     applies backpressure: it waits for a slow peer as long as that peer keeps accepting messages
 //     ([Config.BackpressureTimeout]).
 //   - A connection that the network has dropped silently is replaced within seconds if a watched
-//     node doesn't answer heartbeats, or if the program calls [Remote.CheckConnection].
+//     node doesn't answer heartbeats, or if a cluster misses a member's answers.
 //   - System messages between two incarnations arrive exactly once and in order, unless one of the
 //     incarnations is declared gone. Terminated arrives after the messages that the stopped actor
 //     had sent. At most 128 KiB of system messages are in flight, and the rest are queued without

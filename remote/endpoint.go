@@ -60,21 +60,21 @@ func (r *endpoint) Quarantine(addr string, uid uint64) {
 	}
 }
 
-// Probe implements [Remote.Probe].
+// Probe implements remoteaccess.Handle.
 func (r *endpoint) Probe(addr string) {
 	if p, ok := r.peer(addr, Member); ok {
 		p.post(func(a *assoc.Association, now time.Time) { a.Probe(now) })
 	}
 }
 
-// CheckConnection implements [Remote.CheckConnection].
+// CheckConnection implements remoteaccess.Handle.
 func (r *endpoint) CheckConnection(addr string, uid uint64) {
 	if p := r.known(addr); p != nil {
 		p.post(func(a *assoc.Association, now time.Time) { a.Silent(now, uid) })
 	}
 }
 
-// PeerUID implements [Remote.PeerUID].
+// PeerUID implements remoteaccess.Handle.
 func (r *endpoint) PeerUID(addr string) uint64 {
 	p := r.known(addr)
 	if p == nil {

@@ -17,9 +17,6 @@ type operations interface {
 	Addr() string
 	Bound() string
 	Quarantine(addr string, uid uint64)
-	Probe(addr string)
-	CheckConnection(addr string, uid uint64)
-	PeerUID(addr string) uint64
 	Stats() Stats
 	Config() Config
 	PeerStats() []PeerStats
@@ -46,24 +43,6 @@ func (r *Remote) Bound() string { return r.endpoint.Bound() }
 // incarnation at the same address can connect immediately. Quarantine may return before it has
 // taken effect.
 func (r *Remote) Quarantine(addr string, uid uint64) { r.endpoint.Quarantine(addr, uid) }
-
-// Probe dials addr to find out which incarnation is there, without waiting for the backoff after an
-// earlier attempt. [Connected] is published if a new incarnation answers, and [NotConnected] if the
-// attempt fails.
-func (r *Remote) Probe(addr string) { r.endpoint.Probe(addr) }
-
-// CheckConnection checks whether the connections to the node at addr still work. Call it when an
-// expected answer from the incarnation uid is missing, and repeat the call while the silence lasts.
-// It doesn't block, and does nothing unless uid is the known incarnation.
-//
-// The check pings the peer, and also dials a new connection. If the peer answers on the new
-// connection but not, within another half second, on the existing one, then a firewall has probably
-// dropped the connections or the host has moved. The broken connections are replaced, and
-// [ConnectionLost] reports how many messages may be lost.
-func (r *Remote) CheckConnection(addr string, uid uint64) { r.endpoint.CheckConnection(addr, uid) }
-
-// PeerUID returns the uid of the incarnation known to be at addr, or 0.
-func (r *Remote) PeerUID(addr string) uint64 { return r.endpoint.PeerUID(addr) }
 
 // Stats returns the remoting statistics of this node. It is slow with many peers, so call it every
 // few seconds, not for every message.

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/remoteaccess"
 	"github.com/troupe-go/troupe/internal/messaging/outgoing"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -78,6 +79,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	_, _ = actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return r.lifelines, nil }) // the function can't fail
 	_, _ = actor.Extension(sys, func(*actor.System) (transit.ControlReceipts, error) { return r.controlReceipts, nil })
 	_, _ = actor.Extension(sys, func(*actor.System) (component.TypesAnnouncer, error) { return r.announceTypes, nil })
+	_, _ = actor.Extension(sys, func(*actor.System) (remoteaccess.Handle, error) { return r, nil })
 	r.closed.Notify(releaseKeys)
 	r.plaintext = cfg.Plaintext && !secure && isExposed(listener.Addr())
 	r.logStart(secure)

@@ -9,15 +9,15 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // declaration returns the settings that nodes compare with each other. Its strings are sent to
 // other nodes, so they must not change.
-func (c settings) declaration(margin time.Duration) cluster.Declaration {
-	d := cluster.Declaration{
+func (c settings) declaration(margin time.Duration) clusteraccess.Declaration {
+	d := clusteraccess.Declaration{
 		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
 		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
 		Should: []membership.Setting{

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster/audit"
+	"github.com/troupe-go/troupe/internal/clustered/audit"
 )
 
 // maxCoordinatorLost is how long a host may be without a coordinator before it counts as not ready.

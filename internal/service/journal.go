@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
@@ -59,22 +60,22 @@ func (cs *Components) reportJournal(t hostedType) error {
 	if t.journal == nil {
 		return nil // reportMainJournal adds the join setting after setup
 	}
-	cs.cluster.AddSetting(t.joinSetting(id))
+	clusteraccess.Of(cs.cluster.System()).AddSetting(t.joinSetting(id))
 	// The declaration is compared with every member, and also if the cluster only warns.
-	declaration := cluster.Declaration{Kind: "entities", Name: t.kind}
+	declaration := clusteraccess.Declaration{Kind: "entities", Name: t.kind}
 	return declareShared(cs.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
 }
 
 // declareShared declares s as a setting of the component d that has to be equal on all nodes. The
 // setting is mandatory (Must) if the cluster enforces compatibility, and advisory (Should)
 // otherwise.
-func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Setting) error {
+func declareShared(cl *cluster.Cluster, d clusteraccess.Declaration, s membership.Setting) error {
 	if cl.Config().Membership.Compatibility == membership.Enforce {
 		d.Must = []membership.Setting{s}
 	} else {
 		d.Should = []membership.Setting{s}
 	}
-	return cl.Declare(d)
+	return clusteraccess.Of(cl.System()).Declare(d)
 }
 
 // watchStores starts monitoring the node's store and the journals of its hosted types: they are
@@ -120,7 +121,7 @@ func (cs *Components) reportMainJournal() {
 		s := t.joinSetting(cs.journalID(t))
 		bytesLeft -= len(s.Key) + len(s.Value)
 		if s.Value != "" && i < freeSlots && bytesLeft >= 0 {
-			cs.cluster.AddSetting(s)
+			clusteraccess.Of(cs.cluster.System()).AddSetting(s)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/internal/storage/sqltable"
 	"github.com/troupe-go/troupe/persistence"
@@ -166,5 +167,5 @@ func (s *separateSQL) declare(cl *cluster.Cluster) error {
 	if s.id == "" {
 		return nil
 	}
-	return declareShared(cl, cluster.Declaration{Kind: "database", Name: "-sql"}, membership.Setting{Key: "ID", Value: s.id})
+	return declareShared(cl, clusteraccess.Declaration{Kind: "database", Name: "-sql"}, membership.Setting{Key: "ID", Value: s.id})
 }

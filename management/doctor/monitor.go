@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -147,7 +148,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	sys := m.cl.System()
 	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull), now, episodeEnd)
 	w.undecodable = m.undecodable.update(m.cl.Remote().Stats().Undecodable, now, episodeEnd)
-	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, damageEnd)
+	w.duplicates = m.duplicates.update(clusteraccess.Of(m.cl.System()).Audit.Found(), now, damageEnd)
 	w.journalErr = m.journal.reason(now)
 	w.blocked, w.overloaded = m.backlogs.classify(sys, now, m.blocked.paths(now))
 	w.waiting, w.stuck = map[string]int{}, m.stuck.count()

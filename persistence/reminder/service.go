@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
@@ -104,8 +105,9 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 		// Nodes of release 0.10 declare no role here. Declaring the inherited role would keep new nodes
 		// unready in a rolling update.
 		count := []membership.Setting{{Key: "Count", Value: strconv.Itoa(s.cfg.workers())}}
-		err = errors.Join(cl.Declare(cluster.Declaration{Kind: "sharding", Name: name, Should: count}),
-			cl.Declare(cluster.Declaration{Kind: "singleton", Name: "daemon-" + name}))
+		declare := clusteraccess.Of(cl.System()).Declare
+		err = errors.Join(declare(clusteraccess.Declaration{Kind: "sharding", Name: name, Should: count}),
+			declare(clusteraccess.Declaration{Kind: "singleton", Name: "daemon-" + name}))
 	}
 	if err != nil {
 		return fmt.Errorf("reminders %q: %w", s.cfg.Name, err)

@@ -45,7 +45,7 @@ func HasOtherMember(sys *actor.System, role string) bool {
 type hostRole string
 
 // SetHostRole records that this node, and other members with the role, may host the component of the
-// given kind and name. Both are those of its cluster.Declaration.
+// given kind and name. Both are those of its clusteraccess.Declaration.
 func SetHostRole(sys *actor.System, kind, name, role string) {
 	// Ignore the error, which occurs only if the wait for the registry's creation times out.
 	_ = Put(sys, kind+" "+name, hostRole(role))

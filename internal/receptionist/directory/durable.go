@@ -61,7 +61,7 @@ func (r Durable) Family() string {
 	return r.Path
 }
 
-// declared returns the kind and the name of the cluster.Declaration of r's entity type or singleton.
+// declared returns the kind and the name of the clusteraccess.Declaration of r's entity type or singleton.
 func (r Durable) declared() (kind, name string) {
 	if rest, ok := strings.CutPrefix(r.Path, entityRoot); ok {
 		name, _, _ = strings.Cut(rest, "/")

@@ -26,7 +26,7 @@ type Replicator interface {
 	// HasJoined reports whether this node is a member of a cluster.
 	HasJoined() bool
 	// IsOnlyHost reports whether no other member of this zone may host the entity type or the
-	// singleton with the given kind and name in its cluster.Declaration, while this node may.
+	// singleton with the given kind and name in its clusteraccess.Declaration, while this node may.
 	IsOnlyHost(kind, name string) bool
 	// Announce opens done once all reachable members know that this node has streams of topic, under
 	// the number subscription.

@@ -13,7 +13,7 @@
 //     node is blocked.
 //   - All nodes are stopped at the end, even if the test has failed. The test fails if a node
 //     doesn't shut down gracefully.
-//   - The test fails if a singleton or shard runs on two nodes for long enough that cluster/audit
+//   - The test fails if a singleton or shard runs on two nodes for long enough that the audit
 //     reports it.
 //   - If a wait times out, the failure message includes each node's view of the membership.
 //

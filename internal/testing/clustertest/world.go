@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
@@ -58,7 +59,7 @@ func Run(t *testing.T, test func(t *testing.T, w *World)) {
 		w := &World{Net: memnet.New(), t: t}
 		defer func() {
 			for _, n := range w.nodes {
-				if found := n.Audit().Found(); found > 0 && !w.Twice {
+				if found := clusteraccess.Of(n.System()).Audit.Found(); found > 0 && !w.Twice {
 					t.Errorf("the audit on %v has found that %d singletons or shards ran twice: see the log", n.Self(), found)
 				}
 			}

@@ -9,8 +9,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/audit"
+	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/sharding"
@@ -53,8 +54,8 @@ func TestTheAuditReportsASingletonThatRunsTwice(t *testing.T) {
 		require.True(t, x.Older.Epoch.Older(x.Newer.Epoch))
 		time.Sleep(5 * time.Minute)
 		require.Empty(t, found, "an alarm comes once")
-		require.EqualValues(t, 1, a.Audit().Found())
-		require.Zero(t, b.Audit().Found(), "the oldest member is the auditor")
+		require.EqualValues(t, 1, clusteraccess.Of(a.System()).Audit.Found())
+		require.Zero(t, clusteraccess.Of(b.System()).Audit.Found(), "the oldest member is the auditor")
 	})
 }
 
@@ -79,7 +80,7 @@ func TestTheAuditReportsAShardThatRunsTwice(t *testing.T) {
 
 		hosted := counters.Shards()[0]
 		newer := hosted.Epoch.Next()
-		b.Audit().Add("sharding counter", func() []audit.Claim { return []audit.Claim{{Shard: hosted.Shard, Epoch: newer}} })
+		clusteraccess.Of(b.System()).Audit.Add("sharding counter", func() []audit.Claim { return []audit.Claim{{Shard: hosted.Shard, Epoch: newer}} })
 		time.Sleep(time.Minute)
 		require.Equal(t, audit.ClaimedTwice{
 			What: "sharding counter", Shard: hosted.Shard,

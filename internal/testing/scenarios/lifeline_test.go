@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/remoteaccess"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
@@ -59,7 +60,7 @@ func monitor(w *simtest.World, options ...simtest.NodeOption) *monitored {
 	w.Run(time.Second)
 	m.a.Do(func() {
 		m.keepers[m.a].Keep([]lifeline.Peer{{Addr: m.b.Addr(), UID: m.b.UID()}})
-		m.remotes[m.a].Probe(m.b.Addr())
+		remoteaccess.Of(m.a.System()).Probe(m.b.Addr())
 	})
 	w.Run(10 * time.Second)
 	return m

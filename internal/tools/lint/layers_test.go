@@ -22,7 +22,6 @@ var layers = map[string]int{
 	"pubsub":          2,
 	"persistence":     2,
 	"testkit":         2,
-	"cluster/audit":   2,
 	"cluster/downing": 2,
 	"cluster/lease":   2,
 
@@ -95,13 +94,14 @@ const (
 var mechanisms = map[string][]string{
 	// These packages lie between actor and the packages in its folder.
 	"actor": {
-		"actors/access", "actors/await", "failure/contain", "messaging/forward", "messaging/ref",
+		"actors/access", "actors/await", "clustered/remoteaccess", "failure/contain", "messaging/forward", "messaging/ref",
 		"messaging/outgoing", "receptionist",
 	},
 	"cluster/membership": {"gossip"},
 	"cluster/downing":    {"clustered/linkgraph", "clustered/resolver"},
 	nodeMechanisms: {
-		"actors/component", "clustered/ended", "clustered/roster", "durablemessages/outbox", "durablemessages/relay", "failure/crashloop",
+		"actors/component", "clustered/audit", "clustered/clusteraccess", "clustered/ended",
+		"clustered/roster", "durablemessages/outbox", "durablemessages/relay", "failure/crashloop",
 		"failure/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
 		"stopping/transit", "storage/appends", "storage/deliveries", "storage/retention", "streams", "warm", "workers",
 	},

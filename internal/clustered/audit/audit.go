@@ -52,8 +52,6 @@ type source struct {
 
 // Start starts the audit on the node self. The function view must return the node's current view.
 // Package cluster calls Start, which fails if the system is stopping.
-//
-// Start is for Troupe's own packages. It keeps working, but programs don't need it.
 func Start(sys *actor.System, self membership.Node, view func() membership.View) (*Audit, error) {
 	if view == nil {
 		return nil, errors.New("start the audit: the function that returns the view is nil")
@@ -69,8 +67,6 @@ func Start(sys *actor.System, self membership.Node, view func() membership.View)
 // clerk", and must be the same on all nodes. The function claims returns the singleton or shards
 // that this node currently runs. It is called every ten seconds on a goroutine of the audit, so it
 // must be safe for concurrent use and must not block. If claims is nil, Add does nothing.
-//
-// Add is for Troupe's own packages. It keeps working, but programs don't need it.
 func (a *Audit) Add(what string, claims func() []Claim) {
 	if claims == nil {
 		return

@@ -2,12 +2,8 @@
 // a cluster takes part, and there is nothing to configure. The oldest member acts as the auditor:
 // it periodically asks the members what they run, and compares the answers.
 //
-// # Tour
-//
-// cluster.Cluster.Audit returns the Audit of a node. [Start] and [Audit.Add] are exported for
-// Troupe's own packages: package cluster starts the audit, and packages singleton and sharding
-// report what they run. Both functions keep working like every other exported name, but get no new
-// features.
+// Package cluster starts the audit, and packages singleton and sharding report what they run with
+// [Audit.Add]. They find the Audit of a node through package clusteraccess.
 //
 // # Guarantees
 //

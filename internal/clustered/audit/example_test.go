@@ -7,12 +7,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/audit"
 )
 
-// An actor subscribes to ClaimedTwice in order to alert an operator when a singleton or shard runs
-// on two nodes. The example publishes a fake event to trigger the alert.
+// An actor subscribes to ClaimedTwice in order to learn that a singleton or shard runs on two nodes.
+// The example publishes a fake event.
 func Example() {
 	log := zerolog.Nop()
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &log})

@@ -1,0 +1,2 @@
+// Package remoteaccess gives a cluster access to the features of remoting that programs don't need.
+package remoteaccess
