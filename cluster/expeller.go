@@ -43,7 +43,7 @@ func newExpeller(c *Cluster) (*expeller, error) {
 	if store == nil {
 		return x, nil
 	}
-	// The Lease checks the settings, fills in their defaults, and appears in [lease.Running].
+	// The Lease checks the settings, fills in their defaults, and appears in the management API.
 	l, err := lease.New(c.sys, store, c.cfg.Lease.settings(c.Scope(), c.self))
 	strategy, leased := c.cfg.downing().(downing.LeaseMajority)
 	if err != nil || !leased {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
@@ -13,7 +14,8 @@ type leasesHandler struct{ sys *actor.System }
 
 func (h leasesHandler) list(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.Leases{Leases: []adminapi.Lease{}}
-	for _, l := range lease.Running(h.sys) {
+	for _, created := range component.All[*lease.Lease](h.sys) {
+		l := created.State()
 		b := adminapi.Lease{Name: l.Name, Held: l.Held, HeldBy: l.HeldBy}
 		if l.Held {
 			until := l.Until.UTC()

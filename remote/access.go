@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/ops/certname"
 	"github.com/troupe-go/troupe/internal/wire"
-	"github.com/troupe-go/troupe/remote/transport"
 )
 
 // Class is the access level of a peer. It determines what the peer may do on this node; see
@@ -88,7 +88,7 @@ func (a Access) check(secrets int) error {
 		if c.Class >= classCount {
 			return fmt.Errorf("Certificates: %q as %v: there is no such class", c.Name, c.Class)
 		}
-		if err := transport.ValidatePattern(c.Name); err != nil {
+		if err := certname.ValidatePattern(c.Name); err != nil {
 			return fmt.Errorf("Certificates: %w", err)
 		}
 	}
@@ -118,7 +118,7 @@ func (a Access) classOf(certificate *x509.Certificate, proved bool, bySecret Cla
 	if certificate != nil && len(a.Certificates) > 0 {
 		known = true
 		for _, c := range a.Certificates {
-			if transport.MatchesName(c.Name, certificate) {
+			if certname.Matches(c.Name, certificate) {
 				class = c.Class
 				break
 			}

@@ -162,8 +162,8 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.bottlenecks = gates.Reports(f.now)
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0
-	for _, l := range lease.Running(sys) {
-		f.work.leaseWarning = cmp.Or(f.work.leaseWarning, l.StoreWarning)
+	for _, l := range component.All[*lease.Lease](sys) {
+		f.work.leaseWarning = cmp.Or(f.work.leaseWarning, l.State().StoreWarning)
 	}
 	board := component.FaultsOf(sys)
 	f.work.leaseStores, f.work.dataStores = faultsOf(board, component.LeaseStoreDown), faultsOf(board, component.DataStoreDown)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/ops/certname"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -49,7 +50,7 @@ func (t *TLS) validate() error {
 		return errors.New("TLS needs Certificate and Authorities; see LoadKeys")
 	}
 	for _, p := range t.Allow {
-		if err := ValidatePattern(p); err != nil {
+		if err := certname.ValidatePattern(p); err != nil {
 			return fmt.Errorf("TLS.Allow: %w", err)
 		}
 	}

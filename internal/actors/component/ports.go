@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/callback"
-	"github.com/troupe-go/troupe/remote/transport"
+	"github.com/troupe-go/troupe/internal/ops/certname"
 )
 
 // Trust describes the certificates that a port with TLS accepts.
@@ -71,7 +71,7 @@ func (t Trust) includes(other Trust) bool {
 // tries outer on a certificate whose name is inner, or on both ends of a network.
 func covers(outer, inner string) bool {
 	matchesIP := func(ip net.IP) bool {
-		return transport.MatchesName(outer, &x509.Certificate{IPAddresses: []net.IP{ip}})
+		return certname.Matches(outer, &x509.Certificate{IPAddresses: []net.IP{ip}})
 	}
 	if strings.EqualFold(outer, inner) && !strings.Contains(inner, "://") {
 		return true
@@ -87,9 +87,9 @@ func covers(outer, inner string) bool {
 		return matchesIP(ip)
 	}
 	if strings.Contains(inner, "://") {
-		return transport.MatchesName(outer, &x509.Certificate{URIs: []*url.URL{{Opaque: inner}}})
+		return certname.Matches(outer, &x509.Certificate{URIs: []*url.URL{{Opaque: inner}}})
 	}
-	return transport.MatchesName(outer, &x509.Certificate{DNSNames: []string{inner}})
+	return certname.Matches(outer, &x509.Certificate{DNSNames: []string{inner}})
 }
 
 // containsPool reports whether outer has all authorities of inner. A pool reveals only the subjects

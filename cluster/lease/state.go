@@ -1,11 +1,6 @@
 package lease
 
-import (
-	"time"
-
-	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/component"
-)
+import "time"
 
 // State is one owner's local view of a lease. It is obtained without contacting the store.
 type State struct {
@@ -37,13 +32,4 @@ func (l *Lease) State() State {
 		s.HeldBy = l.seen.Owner
 	}
 	return s
-}
-
-// Running returns the states of all leases that were created on sys, sorted by name. It doesn't
-// block. If several leases have the same name, only the most recently created one is included.
-func Running(sys *actor.System) (all []State) {
-	for _, l := range component.All[*Lease](sys) {
-		all = append(all, l.State())
-	}
-	return all
 }
