@@ -57,7 +57,7 @@ var downingRules = []rule{
 		}
 		return ""
 	}},
-	{"down-all", false, "set cluster.downing to keepMajority, unless a restart of everything is what you want", func(f *facts) string {
+	{"down-all", false, "set cluster.downing to keepMajority, so that the majority keeps running; use all only if one failure should stop the whole cluster", func(f *facts) string {
 		if _, all := f.config.Downing.(downing.All); all && f.voters("") > 1 {
 			return "cluster.downing is all: if one member becomes unreachable, all stop"
 		}
