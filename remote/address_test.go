@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/remote"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 // Behind address translation, a node is identified only by the address that other nodes dial.

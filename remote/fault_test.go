@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 // behind starts a node that can only be reached through a fault proxy.

@@ -20,11 +20,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/internal/testing/ports"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 // The environment of a monitored process.

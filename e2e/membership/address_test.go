@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/testkit/netfault"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 )
 
 // verdict is how long the cluster takes to declare an unreachable node dead, plus a margin.

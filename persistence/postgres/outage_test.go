@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/base/outage"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/internal/testing/ports"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 func TestAConnectionThatIsCutOrRefusedIsAnOutageOfTheDatabase(t *testing.T) {

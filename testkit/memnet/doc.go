@@ -12,6 +12,6 @@
 //   - Name each node by the address that it advertises: [Network.Cut], [Network.Stall] and
 //     [Network.Break] find connections by that address.
 //
-// For faults of real sockets see testkit/netfault; for deterministic simulation of whole clusters
+// For faults of real sockets see testkit/multinode; for deterministic simulation of whole clusters
 // see testkit/simtest.
 package memnet

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-go/troupe/testkit/netfault"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 )
 
 // relay is the fault-injecting proxy through which one role reaches one external service.

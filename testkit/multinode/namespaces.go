@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/internal/testing/netns"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 const (

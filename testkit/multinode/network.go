@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/testkit/netfault"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 )
 
 // route is one direction between two nodes, or between a node and a service.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/troupe-go/troupe/testkit/netfault"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 )
 
 // proxies is a test network that injects faults with proxies on the loopback interface. The test

@@ -5,7 +5,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/troupe-go/troupe/testkit/netfault"
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 )
 
 func Example() {

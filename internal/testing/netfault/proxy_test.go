@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/troupe-go/troupe/internal/testing/netfault"
 	"github.com/troupe-go/troupe/internal/testing/ports"
-	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
