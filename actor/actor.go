@@ -145,8 +145,8 @@ func Become[M any](ctx *Context, receive func(ctx *Context, msg M)) {
 	})
 }
 
-// Spawner spawns child actors. It is implemented by [System], by [Context], and by the results of
-// [Context.Group] and [System.Internal].
+// Spawner spawns child actors. It is implemented by [System], by [Context], and by the result of
+// [Context.Group].
 type Spawner interface {
 	Spawn(name string, factory func() Actor, opts ...SpawnOption) (PID, error)
 }

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/actortest"
 )
 
@@ -389,7 +390,7 @@ func TestSystemStopsChildrenFirst(t *testing.T) {
 	note := func(name string, child string) func() actor.Actor {
 		return func() actor.Actor { return &parent{name: name, child: child, r: r} }
 	}
-	_, err = sys.Internal().Spawn("ext", note("ext", ""))
+	_, err = access.Spawner(sys).Spawn("ext", note("ext", ""))
 	require.NoError(t, err)
 	_, err = sys.Spawn("p", note("p", "c"))
 	require.NoError(t, err)

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -28,7 +29,7 @@ func Adapt[In, Out any](ctx *Context, convert func(In) Out) Ref[In] {
 			x.adapters = map[reflect.Type]*adapter{}
 		}
 		x.adapters[in] = a
-		c.sys.act(Activity{Kind: ActivityAdapted, Actor: ctx.Self(), Other: PID{p: &a.process}})
+		c.sys.act(activity{Kind: handle.ActivityAdapted, Actor: ctx.Self(), Other: PID{p: &a.process}})
 	}
 	a.convert = func(msg any) (any, bool) {
 		m, ok := msg.(In)

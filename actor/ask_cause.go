@@ -117,7 +117,7 @@ func (s *causeSearch) behind(ref handle.Explainer[PID]) error {
 	return nil
 }
 
-// connectionReporter is implemented by a [Link] that can report why it isn't connected.
+// connectionReporter is implemented by a link that can report why it isn't connected.
 type connectionReporter interface {
 	// ConnectionError returns why there is no connection to the node, or nil.
 	ConnectionError() error

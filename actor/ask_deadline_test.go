@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Asks that wait for the system's timeout share one timer. Each still times out at its
@@ -85,7 +86,7 @@ func TestAsksEndCorrectlyWhetherTheyBeganBeforeOrAfterAnotherTimedOut(t *testing
 			})
 		}
 		time.Sleep(seconds(20))
-		require.EqualValues(t, 4, sys.Counts().AskTimeouts)
+		require.EqualValues(t, 4, access.System(sys).Stats.Counts().AskTimeouts)
 		require.NoError(t, sys.Stop(t.Context()))
 		all.Wait()
 	})

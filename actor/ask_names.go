@@ -172,11 +172,8 @@ func (all *temps) named() (refs []*process) {
 	return refs
 }
 
-// TempNames returns how many asks, and other refs that aren't actors, are registered under a
-// temporary name so that other nodes can address them. An idle system has none.
-//
-// TempNames is for Troupe's own packages. It keeps working, but programs don't need it.
-func (s *System) TempNames() int { return len(s.temps.named()) }
+// TempNames implements handle.Stats.
+func (r runtimeOf) TempNames() int { return len(r.sys.temps.named()) }
 
 func (all *temps) remove(r *reply) { all.release(&r.temp) }
 

@@ -49,11 +49,11 @@ func looksRefused(err error) bool {
 // AskHandled reports whether asker is an ask whose request has already reached a handler. Remoting
 // sends this flag with a forwarded request, so that a refusal on the next node isn't mistaken for
 // proof that the request had no effect.
-func (p *Port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
+func (port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
 // SetAskHandled records that an actor of another node has handled the request of an ask. It does
 // nothing for other refs.
-func (p *Port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(asks.HandleRemotely) }
+func (port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(asks.HandleRemotely) }
 
 // IsHandled implements handle.Asks.
 func (runtimeOf) IsHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }

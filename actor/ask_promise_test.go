@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // A promise completes exactly once, like an ask, but no goroutine blocks on it.
@@ -47,7 +48,7 @@ func TestAPromiseCompletesExactlyOnce(t *testing.T) {
 			}
 			ended, begun := make(chan outcome, 2), time.Now()
 			p := sys.Promise(time.Minute, func(answer any, err error) { ended <- outcome{answer, err} })
-			deadline, ok := actor.AskDeadline(p.PID())
+			deadline, ok := access.Direct.AskDeadline(p.PID())
 			require.True(t, ok)
 			require.Equal(t, begun.Add(time.Minute), deadline)
 			_ = try.to.TellFrom(try.msg, p.PID())
@@ -59,9 +60,9 @@ func TestAPromiseCompletesExactlyOnce(t *testing.T) {
 			synctest.Wait()
 			require.Empty(t, ended, "it ends once")
 		}
-		_, ok := actor.AskDeadline(api)
+		_, ok := access.Direct.AskDeadline(api)
 		require.False(t, ok)
-		_, ok = actor.AskDeadline(actor.PID{})
+		_, ok = access.Direct.AskDeadline(actor.PID{})
 		require.False(t, ok)
 	})
 }

@@ -181,7 +181,7 @@ func (c *askRecord) noteReturn() {
 }
 
 // send passes msg to the link to the remote actor's node and, if from is an ask, records where the
-// request has gone. mayBlock and the results are those of [Link.Send].
+// request has gone. mayBlock and the results are those of handle.Link.Send.
 func (t *remoteTarget) send(msg any, from *process, mayBlock bool) (retry *Latch, err error) {
 	a := askScopeOf(from)
 	if a == nil {

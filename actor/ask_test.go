@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -261,7 +262,7 @@ func TestAFinishedAskGetsNoName(t *testing.T) {
 		require.NotEmpty(t, after.Location().Path)
 		require.Equal(t, after.Location(), after.Location())
 		require.NotEqual(t, during.Location(), after.Location())
-		require.Zero(t, sys.TempNames())
+		require.Zero(t, access.System(sys).Stats.TempNames())
 	})
 }
 

@@ -39,7 +39,7 @@ type RequestTraits struct {
 type declarer interface{ RequestTraits() RequestTraits }
 
 // TraitsOf returns the [RequestTraits] that msg declares, or the zero value if it declares none.
-func TraitsOf(msg any) RequestTraits {
+func (direct) TraitsOf(msg any) RequestTraits {
 	if d, ok := untraced(msg).(declarer); ok {
 		return declaredBy(d)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -33,14 +35,14 @@ func TestAnAskThatIsQueuedTwiceSurvivesOneFailure(t *testing.T) {
 						panic("this receiver is broken")
 					}
 				})
-				d := &direct{ports: map[string]*actor.Port{}, nodes: map[string]*actor.System{}}
+				d := &direct{nodes: map[string]*actor.System{}}
 				d.attach(t, sys, "a:1")
-				port := d.ports["a:1"]
+				var batch handle.Batch
 				for n := range before {
-					port.Collect(broken, n, actor.PID{})
+					access.Port.Collect(&batch, broken, n, actor.PID{})
 				}
-				port.Collect(broken, "request", asker)
-				port.Flush()
+				access.Port.Collect(&batch, broken, "request", asker)
+				access.Port.Flush(&batch)
 				synctest.Wait()
 				asker.Tell("answer")
 				require.NoError(t, <-result)

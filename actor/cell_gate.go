@@ -54,7 +54,7 @@ func (a *askScope) forGate(s *System, msg any) loadshed.Ask {
 }
 
 func declarationOf(msg any) loadshed.Declaration {
-	traits := TraitsOf(msg)
+	traits := (direct{}).TraitsOf(msg)
 	return loadshed.Declaration{Class: loadshed.BoundedName(traits.Class), ReadOnly: traits.ReadOnly}
 }
 
@@ -94,7 +94,7 @@ func (s *System) admitsStart(g *loadshed.Gate, msg, from any, members loadshed.M
 // startRefusal returns an error if load shedding refuses the ask in env, whose receiver would have
 // to be started first.
 func (s *System) startRefusal(g *loadshed.Gate, env envelope, a *askScope) error {
-	if traits := TraitsOf(env.msg); traits.OpenMax > 0 {
+	if traits := (direct{}).TraitsOf(env.msg); traits.OpenMax > 0 {
 		p, err := s.takePermit(g, env, traits)
 		if err == nil {
 			p.EndWork()

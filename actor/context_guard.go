@@ -5,10 +5,12 @@ import (
 	"path"
 	"runtime"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // onTurn checks that the Context is being used on its actor's turn. The check runs only if the
-// system has an [Observer]; otherwise it costs one branch.
+// system has an observer; otherwise it costs one branch.
 func (c *Context) onTurn() {
 	if c.cell.sys.observer != nil {
 		c.checkTurn()
@@ -24,7 +26,7 @@ func (c *cell) runner() uint64 {
 	return 1
 }
 
-// checkTurn reports [ActivityMisused] to the observer if the calling goroutine isn't running the
+// checkTurn reports [handle.ActivityMisused] to the observer if the calling goroutine isn't running the
 // actor's turn. Without Observer.CheckContext it detects only two cases: calls between turns, and
 // calls with an ask's Context while the actor handles another message.
 func (ctx *Context) checkTurn() {
@@ -35,7 +37,7 @@ func (ctx *Context) checkTurn() {
 		}
 	}
 	what, where := misuse()
-	c.sys.act(Activity{Kind: ActivityMisused, Actor: PID{p: &c.process}, Err: fmt.Errorf(
+	c.sys.act(activity{Kind: handle.ActivityMisused, Actor: PID{p: &c.process}, Err: fmt.Errorf(
 		"%s of %s was called outside of the actor's turn, at %s: "+
 			"let actor.Go bring the result back to the actor, or answer with actor.ReplyLater", what, c.path(), where)})
 }

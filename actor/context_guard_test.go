@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // misuses starts a system that checks contexts, and returns a function that lists the
@@ -19,16 +21,16 @@ func misuses(t *testing.T) (*actor.System, func() []string) {
 	t.Helper()
 	var mu sync.Mutex
 	var seen []string
-	sys, err := actor.NewSystem("test", actor.Config{Logger: zerolog.Nop(), Observer: &actor.Observer{
+	sys, err := actor.NewSystem("test", access.Observe(actor.Config{Logger: zerolog.Nop()}, &access.Observer{
 		CheckContext: true,
-		Activity: func(a actor.Activity) {
-			if a.Kind == actor.ActivityMisused {
+		Activity: func(a access.Activity) {
+			if a.Kind == handle.ActivityMisused {
 				mu.Lock()
 				defer mu.Unlock()
 				seen = append(seen, a.Err.Error())
 			}
 		},
-	}})
+	}))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, sys.Stop(context.Background())) })
 	return sys, func() []string {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -28,7 +29,7 @@ func (c *Context) Stash() error {
 	full := len(x.stash) >= cell.spec.stashMax
 	overBudget := !full && !cell.chargeStash()
 	if cell.sys.observer != nil && (full || x.origin == nil) {
-		cell.sys.act(Activity{Kind: ActivityStashed, Actor: c.Self(), Other: PID{p: cell.from}, Message: cell.msg})
+		cell.sys.act(activity{Kind: handle.ActivityStashed, Actor: c.Self(), Other: PID{p: cell.from}, Message: cell.msg})
 	}
 	if full {
 		cell.drop(envelope{msg: c.carry(cell.msg), from: cell.from}, DropStashFull)

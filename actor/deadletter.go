@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -206,7 +207,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 // loggedReason returns the reason to log for a dead letter. An ask that was shed after its deadline
 // is logged as "expired" rather than "overloaded", because a mere pause can also make asks expire.
 func loggedReason(now time.Time, from PID, reason DropReason) string {
-	if deadline, isAsk := AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
+	if deadline, isAsk := (direct{}).AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
 		return "expired"
 	}
 	return reason.String()
@@ -233,14 +234,14 @@ func isMessageEvent(msg any) bool {
 
 func (s *System) unhandled(c *Context) {
 	s.counters.unhandled.Add(1)
-	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.peekSender(), Message: c.cell.msg})
+	s.act(activity{Kind: handle.ActivityUnhandled, Actor: c.Self(), Other: c.peekSender(), Message: c.cell.msg})
 	if ok, unlogged := s.logLimiter.Take(c.cell.logSource(logging.Unhandled), s.clock.Now()); ok {
 		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.cell.msg)).Func(unlogged).Msg("unhandled message")
 	}
 	if !isMessageEvent(c.cell.msg) {
 		s.Publish(Unhandled{Message: c.cell.msg, From: c.peekSender(), To: c.Self()})
 	}
-	if _, asks := AskDeadline(c.peekSender()); asks && lifecycle.IsInsistent(c.cell.msg) {
+	if _, asks := (direct{}).AskDeadline(c.peekSender()); asks && lifecycle.IsInsistent(c.cell.msg) {
 		c.Reply(Failure{Err: lifecycle.ErrUnhandled})
 	}
 }

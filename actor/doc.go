@@ -64,14 +64,6 @@
 //
 // Other packages provide state machines (actor/fsm), circuit breakers and retries (actor/breaker),
 // service keys (actor/receptionist), and topics (pubsub).
-//
-// # Names for Troupe's own use
-//
-// Some names are exported only because Troupe's other packages need them: [Port], [Link] and
-// [System.Attach] for remoting; [VirtualRef], [System.Internal] and [System.RefEnded] for sharding,
-// singletons and clients; [Observer], [Activity] with its kinds and [System.TempNames] for the test
-// kits; [Arrivals], [Receipt] and [TellOrRetry] for flow control and shutdown. They keep working
-// like every other exported name, but get no new features.
 package actor
 
 // # Design
@@ -101,6 +93,9 @@ package actor
 // An ask sends its request with a reply as the sender. Each node that the request reaches keeps an
 // askRecord of where the request is and whether a handler has received it. The record determines
 // whether a failure may fail the ask early, and whether the asker's error may claim "not done".
+//
+// Troupe's other packages reach the unexported parts of the runtime through internal/actors/access.
+// system_handle.go and context_handle.go have the types that serve them.
 //
 // # Concurrency
 //

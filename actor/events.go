@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // eventStream holds a system's subscriptions, for [Subscribe] and [System.Publish].
@@ -62,7 +64,7 @@ func Unsubscribe[E any](s *System, who Addressable) {
 // in this system.
 func (s *System) Publish(ev any) {
 	if s.observer != nil {
-		s.act(Activity{Kind: ActivityPublished, Message: ev})
+		s.act(activity{Kind: handle.ActivityPublished, Message: ev})
 	}
 	if ev == nil || !s.events.any.Load() {
 		return

@@ -10,11 +10,6 @@ type GetProgress struct{ actor.Returns[int] }
 
 func (GetProgress) RequestTraits() actor.RequestTraits { return actor.RequestTraits{ReadOnly: true} }
 
-func ExampleTraitsOf() {
-	fmt.Println(actor.TraitsOf(GetProgress{}).ReadOnly)
-	// Output: true
-}
-
 // ChargeCard calls a payment provider.
 type ChargeCard struct {
 	actor.Returns[bool]
@@ -28,7 +23,7 @@ func (c ChargeCard) RequestTraits() actor.RequestTraits {
 // Each node allows at most 200 outstanding charges per provider, so a provider that hangs can't use
 // up the capacity for the others.
 func ExampleRequestTraits_class() {
-	traits := actor.TraitsOf(ChargeCard{Provider: "north"})
+	traits := ChargeCard{Provider: "north"}.RequestTraits()
 	fmt.Println(traits.Class, traits.OpenMax)
 	// Output: north 200
 }

@@ -13,20 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
-
-func ExampleObserver() {
-	observer := &actor.Observer{Activity: func(a actor.Activity) {
-		if a.Kind == actor.ActivityHandled {
-			fmt.Println(a.Actor.Path(), "handles", a.Message)
-		}
-	}}
-	sys, _ := actor.NewSystem("watched", actor.Config{Observer: observer})
-	pid, _ := sys.Spawn("greeter", func() actor.Actor { return actor.Func(func(ctx *actor.Context) { ctx.Reply("hello") }) })
-	_, _ = actor.AskAs[string](context.Background(), pid, any("good morning"))
-	_ = sys.Stop(context.Background())
-	// Output: /user/greeter handles good morning
-}
 
 // diary records what an observer sees of the actors below /user.
 type diary struct {
@@ -34,14 +23,14 @@ type diary struct {
 	lines []string
 }
 
-var actNames = map[actor.ActivityKind]string{
-	actor.ActivityHandled: "handles", actor.ActivityStashed: "stashes", actor.ActivityDropped: "loses", actor.ActivityUnhandled: "has no use for",
-	actor.ActivityWatched: "watches", actor.ActivityUnwatched: "unwatches", actor.ActivityTimerSet: "sets", actor.ActivityTimerCancelled: "cancels",
-	actor.ActivityReceiveTimeout: "waits", actor.ActivityStop: "stops", actor.ActivityFailed: "fails", actor.ActivityAdapted: "adapts", actor.ActivityWork: "works",
+var actNames = map[handle.ActivityKind]string{
+	handle.ActivityHandled: "handles", handle.ActivityStashed: "stashes", handle.ActivityDropped: "loses", handle.ActivityUnhandled: "has no use for",
+	handle.ActivityWatched: "watches", handle.ActivityUnwatched: "unwatches", handle.ActivityTimerSet: "sets", handle.ActivityTimerCancelled: "cancels",
+	handle.ActivityReceiveTimeout: "waits", handle.ActivityStop: "stops", handle.ActivityFailed: "fails", handle.ActivityAdapted: "adapts", handle.ActivityWork: "works",
 }
 
-func (d *diary) observer() *actor.Observer {
-	return &actor.Observer{Activity: func(a actor.Activity) {
+func (d *diary) observer() *access.Observer {
+	return &access.Observer{Activity: func(a access.Activity) {
 		if a.Actor.IsZero() || a.Actor.Path() != "/user/x" {
 			return
 		}
@@ -69,7 +58,7 @@ func (d *diary) take() []string {
 func TestAnObserverIsToldWhatActorsDo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, quiet := &diary{}, zerolog.Nop()
-		sys, err := actor.NewSystem("watched", actor.Config{Observer: d.observer(), Logger: &quiet})
+		sys, err := actor.NewSystem("watched", access.Observe(actor.Config{Logger: &quiet}, d.observer()))
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
 		do := func(title string, want []string, f func(ctx *actor.Context)) {
@@ -149,14 +138,14 @@ func TestDropOldestKeepsTheRuntimesMessages(t *testing.T) {
 
 func TestAnObserverChangesWhatIsSentAndSpawned(t *testing.T) {
 	refused, quiet := errors.New("refused"), zerolog.Nop()
-	o := &actor.Observer{
+	o := &access.Observer{
 		Spawn: func(_, child actor.PID, _ actor.Supervise, factory func() actor.Actor) func() actor.Actor {
 			if child.Path() != "/user/x" {
 				return factory
 			}
 			return func() actor.Actor { return &wrapper{inner: factory()} }
 		},
-		Send: func(s actor.Sending) (any, error) {
+		Send: func(s access.Sending) (any, error) {
 			switch m := s.Message.(type) {
 			case int:
 				return m + 1, nil
@@ -166,7 +155,7 @@ func TestAnObserverChangesWhatIsSentAndSpawned(t *testing.T) {
 			return s.Message, nil
 		},
 	}
-	sys, err := actor.NewSystem("watched", actor.Config{Observer: o, Logger: &quiet})
+	sys, err := actor.NewSystem("watched", access.Observe(actor.Config{Logger: &quiet}, o))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(t.Context())) }()
 	pid := spawn(t, sys, "x", func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })

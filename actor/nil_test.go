@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 func TestAMessageFromANilSenderHasNoSender(t *testing.T) {
@@ -16,7 +17,7 @@ func TestAMessageFromANilSenderHasNoSender(t *testing.T) {
 		"the zero PID":           actor.PID{},
 		"the zero Ref":           actor.Ref[int]{},
 		"a nil pointer to a Ref": (*actor.Ref[int])(nil),
-		"another nil pointer":    (*actor.VirtualRef)(nil),
+		"another nil pointer":    (*actor.Promise)(nil),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -43,7 +44,7 @@ func TestNilHooksAreIgnoredOrRefusedAtTheCall(t *testing.T) {
 		stop := sys.FollowLog(zerolog.InfoLevel, nil)
 		defer stop()
 		sys.Log().Error().Msg("a line for the followers")
-		_, err := sys.Attach("a:1", nil)
+		err := access.Port.Attach(sys, "a:1", nil)
 		require.ErrorContains(t, err, "is nil")
 		require.NoError(t, sys.Stop(t.Context()))
 	})

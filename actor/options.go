@@ -11,7 +11,7 @@ import (
 )
 
 // SpawnOption is an option for spawning an actor: [Bounded], [Mailbox], [StashMax], [ShedAsks],
-// [Supervise], [Intercept], [Lifetime], [UniqueName], [Dedicated] or [Pinned]. If an option is
+// [Supervise], [Intercept], [Lifetime], [Dedicated] or [Pinned]. If an option is
 // repeated, the last one counts; only Intercepts add up. Invalid or contradictory options
 // make the spawn fail.
 type SpawnOption interface{ applySpawn(*options) }
@@ -46,7 +46,7 @@ var noOptions = &options{stashMax: stashMaxDefault}
 // the result is their only option, they share one copy of the settings, which is validated only
 // once. Options returns an error for invalid or contradictory options. Checks that depend on the
 // system, such as the size of a [Dedicated] class, are left to the spawn.
-func Options(opts ...SpawnOption) (SpawnOption, error) {
+func (direct) Options(opts ...SpawnOption) (SpawnOption, error) {
 	s, err := newSpec(func() Actor { return nil }, opts)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func Options(opts ...SpawnOption) (SpawnOption, error) {
 	return &combined{each: slices.Clone(opts), shared: s.options}, nil
 }
 
-// combined is the spawn option that [Options] returns.
+// combined is the spawn option that [direct.Options] returns.
 type combined struct {
 	each   []SpawnOption
 	shared *options // validated settings that the actors share; immutable
@@ -85,12 +85,14 @@ type StashMax int
 
 func (m StashMax) applySpawn(o *options) { o.stashMax = int(m) }
 
-// UniqueName is a spawn option by which the caller promises that no other running child of the
+// UniqueName returns a spawn option by which the caller promises that no other running child of the
 // parent has the new actor's name. The runtime then skips its check for duplicates. This spares a
 // parent with very many children the index of their names, until a child is looked up by name.
-type UniqueName struct{}
+func (direct) UniqueName() SpawnOption { return uniqueName{} }
 
-func (UniqueName) applySpawn(o *options) { o.unique = true }
+type uniqueName struct{}
+
+func (uniqueName) applySpawn(o *options) { o.unique = true }
 
 func (s Supervise) applySpawn(o *options) {
 	if o.supervise.isDefault {
@@ -123,7 +125,7 @@ func newSpec(factory func() Actor, opts []SpawnOption) (spec, error) {
 
 // CheckOptions returns the error with which a spawn with these options would fail, or
 // nil. Use it to check options before a later spawn, as routers do.
-func (s *System) CheckOptions(opts ...SpawnOption) error {
+func (direct) CheckOptions(s *System, opts ...SpawnOption) error {
 	checked, err := newSpec(func() Actor { return nil }, opts)
 	if err != nil {
 		return err

@@ -7,9 +7,7 @@ import "context"
 // when the caller should try again. If the connection or buffer has stopped making progress, retry
 // is nil and msg becomes a dead letter. If atOnce is true, TellOrRetry doesn't block on a full
 // mailbox either, like [Ref.Offer].
-//
-// TellOrRetry is for Troupe's own packages. It keeps working, but programs don't need it.
-func TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err error) {
+func (direct) TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err error) {
 	if to.p == nil {
 		return nil, ErrNoRecipient
 	}
@@ -125,7 +123,7 @@ func (runtimeOf) Pass(to PID, e refEnvelope) error {
 // for full receivers are no longer diverted to it.
 const readyBacklog = 64
 
-// readyLink is implemented by a [Link] that can report whether its node currently accepts messages.
+// readyLink is implemented by a link that can report whether its node currently accepts messages.
 type readyLink interface {
 	IsReady() bool
 	IsHalfFull() bool

@@ -29,7 +29,7 @@ type (
 		DeliverAtOnce(msg any, from PID, t Trace) error
 	}
 	// retryHandler is a Handler with a separate method for senders that may block, which it can
-	// tell to retry later; see [TellOrRetry].
+	// tell to retry later; see [direct.TellOrRetry].
 	retryHandler interface {
 		DeliverOrRetry(msg any, from PID, t Trace, atOnce bool) (retry *Latch, err error)
 	}

@@ -26,9 +26,10 @@ type Handler interface {
 // those of the ref's traits that are needed for every message.
 type virtualTarget struct {
 	process
-	// path is the ref's path. If it is empty, the path comes from the Path method of the ref's
-	// implementation, if there is one.
-	path     string
+	// path points to the ref's path. If it is nil or empty, the path comes from the Path method of the
+	// ref's implementation, if there is one. A pointer keeps the refs of entities, which have no path
+	// here, within 160 bytes.
+	path     *string
 	handler  Handler
 	ref      refContract        // implementation: one of Troupe's own refs, or a handlerAdapter
 	picker   handle.Picker[PID] // chooses the receiver of each message, as in a router; may be nil
@@ -104,7 +105,10 @@ func (t *virtualTarget) location() Location {
 	if behind := t.behind(); behind != nil {
 		return behind.t.location()
 	}
-	path := t.path
+	var path string
+	if t.path != nil {
+		path = *t.path
+	}
 	if named := t.ref.Traits().Named; named != nil && path == "" {
 		path = named.Path()
 	}
@@ -119,30 +123,49 @@ func (s *System) NewRef(path string, h Handler) PID {
 	if isNil(h) {
 		return PID{p: s.dead(Location{System: s.name, Path: path})}
 	}
-	v := &VirtualRef{}
-	v.Init(s, h)
-	v.target.path = path
-	return v.PID()
+	t := newVirtualTarget(path)
+	t.bindHandler(s, h)
+	return PID{p: &t.process}
 }
 
-// VirtualRef is a virtual ref that can be embedded in its [Handler]. Compared with [System.NewRef],
-// that saves one allocation per ref, which matters if there are many. The ref keeps the handler
-// alive.
-//
-// VirtualRef is for Troupe's own packages. It keeps working, but programs don't need it.
-type VirtualRef struct{ target virtualTarget }
+// newVirtualTarget returns an unbound target with the given path.
+func newVirtualTarget(path string) *virtualTarget {
+	v := &refWith[string]{state: path}
+	v.target.path = &v.state
+	return &v.target
+}
 
-// Init binds the ref to h, which must not be nil. Call it once, before the first use. If h has a
-// method Path() string, that method supplies the ref's path. In other respects the ref behaves like
-// one from [System.NewRef].
-func (v *VirtualRef) Init(s *System, h Handler) {
+// refWith holds a virtual ref and its state in one allocation.
+type refWith[T any] struct {
+	target virtualTarget
+	state  T
+}
+
+// AllocRefs creates n virtual refs, each with a zero T for its implementation, in a single
+// allocation. That matters if there are many refs. It calls each for every ref, which must be passed
+// to BindRef before its first use. Any of the refs keeps all of them alive.
+func (direct) AllocRefs[T any](n int, each func(state *T, ref PID)) {
+	all := make([]refWith[T], n)
+	for i := range all {
+		v := &all[i]
+		v.target.t = &v.target
+		each(&v.state, PID{p: &v.target.process})
+	}
+}
+
+// BindRef binds ref, from AllocRefs, to h, which must not be nil. If h has a method Path() string,
+// that method supplies the ref's path. In other respects the ref behaves like one from
+// [System.NewRef].
+func (direct) BindRef(s *System, ref PID, h Handler) { ref.p.t.(*virtualTarget).bindHandler(s, h) }
+
+func (t *virtualTarget) bindHandler(s *System, h Handler) {
 	switch own := h.(type) {
 	case handle.OwnRef[PID, Latch]:
-		v.target.bind(s, h, own.Contract())
+		t.bind(s, h, own.Contract())
 	case Selection: // its Deliver can't tell whether the sender may block
-		v.target.bind(s, h, selectionRef(own))
+		t.bind(s, h, selectionRef(own))
 	default:
-		v.target.bind(s, h, handlerAdapter{&v.target})
+		t.bind(s, h, handlerAdapter{t})
 	}
 }
 
@@ -158,13 +181,8 @@ func (t *virtualTarget) bind(s *System, h Handler, ref refContract) {
 	}
 }
 
-// PID returns the ref.
-func (v *VirtualRef) PID() PID { return PID{p: &v.target.process} }
-
 // HandlerOf returns the handler of a virtual ref, and nil for any other ref.
-//
-// HandlerOf is for Troupe's own packages. It keeps working, but programs don't need it.
-func HandlerOf(ref PID) Handler {
+func (direct) HandlerOf(ref PID) Handler {
 	if ref.p != nil {
 		if t, ok := ref.p.t.(*virtualTarget); ok {
 			return t.handler

@@ -1,5 +1,7 @@
 package actor
 
+import "github.com/troupe-go/troupe/internal/actors/handle"
+
 // batchMax is the maximum number of messages that a batch copies into the mailbox. Further messages
 // are collected in mailbox segments, which the mailbox can adopt without copying.
 const batchMax = 32
@@ -15,12 +17,16 @@ type batch struct {
 }
 
 // Collect delivers a message to an actor of this system, now or later: at the latest when
-// [Port.Flush] is called, and always before messages that are collected later. A message
+// [port.Flush] is called, and always before messages that are collected later. A message
 // that can't be delivered becomes a dead letter.
-func (p *Port) Collect(to PID, msg any, from PID) {
-	b := &p.batch
+func (port) Collect(into *handle.Batch, to PID, msg any, from PID) {
+	b, ok := into.Held.(*batch)
+	if !ok {
+		b = &batch{}
+		into.Held = b
+	}
 	if b.to != to.p {
-		p.Flush()
+		b.flush()
 		b.to = to.p
 	}
 	env := envelope{msg: msg, from: from.p}
@@ -39,9 +45,14 @@ func (p *Port) Collect(to PID, msg any, from PID) {
 	b.many = append(b.many, env)
 }
 
-// Flush delivers the messages that [Port.Collect] has buffered.
-func (p *Port) Flush() {
-	b := &p.batch
+// Flush delivers the messages that [port.Collect] has buffered.
+func (port) Flush(collected *handle.Batch) {
+	if b, ok := collected.Held.(*batch); ok {
+		b.flush()
+	}
+}
+
+func (b *batch) flush() {
 	if len(b.few) > 0 {
 		b.deliverFew()
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // gated spawns an actor that handles no message until gate is open, and returns a channel of the ints
@@ -59,24 +61,24 @@ func TestBatchesKeepOrderAndLoseNothingSilently(t *testing.T) {
 			sys, err := actor.NewSystem("batch", actor.Config{Logger: &quiet})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-			d := &direct{ports: map[string]*actor.Port{}, nodes: map[string]*actor.System{}}
+			d := &direct{nodes: map[string]*actor.System{}}
 			d.attach(t, sys, "a:1")
-			port := d.ports["a:1"]
+			var batch handle.Batch
 			var gate actor.Latch
 			gotOne, gotTwo := gated(t, sys, "one", &gate, c.opts...), gated(t, sys, "two", &gate, c.opts...)
 			one, two, none := sys.RefAt("", "/user/one"), sys.RefAt("", "/user/two"), sys.RefAt("", "/user/none")
 			for n := range 100 { // short runs and long ones
-				port.Collect(one, n, actor.PID{})
+				access.Port.Collect(&batch, one, n, actor.PID{})
 				if n < 50 {
-					port.Collect(two, n, actor.PID{})
+					access.Port.Collect(&batch, two, n, actor.PID{})
 				}
 			}
 			for n := range 50 {
-				port.Collect(two, 50+n, actor.PID{})
+				access.Port.Collect(&batch, two, 50+n, actor.PID{})
 			}
-			port.Collect(none, 1, actor.PID{})
-			port.Flush()
-			port.Flush() // must not deliver anything again
+			access.Port.Collect(&batch, none, 1, actor.PID{})
+			access.Port.Flush(&batch)
+			access.Port.Flush(&batch) // must not deliver anything again
 			require.EqualValues(t, 2*(100-len(c.got)), sys.Dropped(actor.DropMailboxFull))
 			require.EqualValues(t, 1, sys.Dropped(actor.DropStopped))
 			gate.Open()
@@ -119,9 +121,9 @@ func TestLongBatchesArriveInOrderOrAreCountedAsDropped(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		sys, err := actor.NewSystem("batch", actor.Config{Logger: &quiet})
 		require.NoError(t, err)
-		d := &direct{ports: map[string]*actor.Port{}, nodes: map[string]*actor.System{}}
+		d := &direct{nodes: map[string]*actor.System{}}
 		d.attach(t, sys, "a:1")
-		port := d.ports["a:1"]
+		var batch handle.Batch
 		actors := map[string]*counted{"free": {}, "bounded": {}, "brief": {most: 1 + rnd.IntN(3000)}}
 		pids := map[string]actor.PID{}
 		for name, a := range actors {
@@ -137,14 +139,14 @@ func TestLongBatchesArriveInOrderOrAreCountedAsDropped(t *testing.T) {
 		for range 30 {
 			k := rnd.IntN(len(to))
 			for range rnd.IntN([]int{3, 40, 1500}[rnd.IntN(3)]) {
-				port.Collect(to[k], sent[k], actor.PID{})
+				access.Port.Collect(&batch, to[k], sent[k], actor.PID{})
 				sent[k]++
 			}
 			if rnd.IntN(4) == 0 {
-				port.Flush()
+				access.Port.Flush(&batch)
 			}
 		}
-		port.Flush()
+		access.Port.Flush(&batch)
 		refused := 0 // how often a full mailbox refused the PoisonPill
 		for _, pid := range pids {
 			for errors.Is(pid.TryTell(actor.PoisonPill{}), actor.ErrMailboxFull) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
@@ -18,7 +20,6 @@ import (
 // every message and delivers at once.
 type direct struct {
 	mu    sync.Mutex
-	ports map[string]*actor.Port
 	nodes map[string]*actor.System
 }
 
@@ -30,23 +31,23 @@ type directLink struct {
 
 func (d *direct) attach(t *testing.T, sys *actor.System, addr string) {
 	t.Helper()
-	port, err := sys.Attach(addr, func(to actor.Location) actor.Link { return directLink{d, sys, to} })
+	err := access.Port.Attach(sys, addr, func(to actor.Location) access.Link { return directLink{d, sys, to} })
 	require.NoError(t, err)
-	_, err = sys.Attach(addr, func(to actor.Location) actor.Link { return directLink{d, sys, to} })
-	require.ErrorIs(t, err, actor.ErrAttached)
+	err = access.Port.Attach(sys, addr, func(to actor.Location) access.Link { return directLink{d, sys, to} })
+	require.ErrorIs(t, err, handle.ErrAttached)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.ports[addr], d.nodes[addr] = &port, sys
+	d.nodes[addr] = sys
 }
 
-func (l directLink) peer() (*actor.Port, *actor.System) {
+func (l directLink) peer() *actor.System {
 	l.d.mu.Lock()
 	defer l.d.mu.Unlock()
-	return l.d.ports[l.to.Addr], l.d.nodes[l.to.Addr]
+	return l.d.nodes[l.to.Addr]
 }
 
 func (l directLink) Send(msg any, from actor.PID, _ bool) (*actor.Latch, error) {
-	port, sys := l.peer()
+	sys := l.peer()
 	name, body, err := l.from.Registry().Encode(l.from.Scope(), nil, msg)
 	if err != nil {
 		return nil, err
@@ -59,13 +60,13 @@ func (l directLink) Send(msg any, from actor.PID, _ bool) (*actor.Latch, error) 
 	if err != nil {
 		return nil, err
 	}
-	port.Deliver(l.to.Path, l.to.ID, got, sys.RefOf(sender))
+	access.Port.Deliver(sys, l.to.Path, l.to.ID, got, sys.RefOf(sender))
 	return nil, nil
 }
 
 func (l directLink) SendSystem(kind byte, from actor.PID) {
-	port, sys := l.peer()
-	port.DeliverSystem(kind, sys.RefOf(l.to), sys.RefOf(from.Location()))
+	sys := l.peer()
+	access.Port.DeliverSystem(sys, kind, sys.RefOf(l.to), sys.RefOf(from.Location()))
 }
 
 type introduce struct{ Who actor.PID }
@@ -77,7 +78,7 @@ type number struct {
 
 func twoSystems(t *testing.T) (*direct, *actor.System, *actor.System) {
 	t.Helper()
-	d := &direct{ports: map[string]*actor.Port{}, nodes: map[string]*actor.System{}}
+	d := &direct{nodes: map[string]*actor.System{}}
 	a, b := newSystem(t), newSystem(t)
 	for _, s := range []*actor.System{a, b} {
 		require.NoError(t, codec.Register[introduce](s.Registry(), "introduce"))
@@ -121,7 +122,7 @@ func TestAskOfAnActorThatIsNotThereFailsAtOnce(t *testing.T) {
 }
 
 func TestAWatcherLearnsOfAStopOnAnotherNode(t *testing.T) {
-	d, a, b := twoSystems(t)
+	_, a, b := twoSystems(t)
 	r := newRecorder()
 	watch := func(who actor.PID) {
 		spawn(t, a, "", func(ctx *actor.Context) {
@@ -151,15 +152,15 @@ func TestAWatcherLearnsOfAStopOnAnotherNode(t *testing.T) {
 
 	watch(a.RefAt("b:1", "/user/crashes"))
 	r.next(t, 1)
-	require.True(t, d.ports["a:1"].Watched("b:1", 77))
-	d.ports["a:1"].NodeGone("b:1", 77)
-	d.ports["a:1"].NodeGone("b:1", 77)
+	require.True(t, access.Port.Watched(a, "b:1", 77))
+	access.Port.NodeGone(a, "b:1", 77)
+	access.Port.NodeGone(a, "b:1", 77)
 	require.Equal(t, []any{1, "terminated /user/crashes"}, r.next(t, 1)[3:])
-	require.False(t, d.ports["a:1"].Watched("b:1", 77))
+	require.False(t, access.Port.Watched(a, "b:1", 77))
 }
 
 func TestAnActorForgetsItsWatchersOnANodeThatIsGone(t *testing.T) {
-	d, a, b := twoSystems(t)
+	_, a, b := twoSystems(t)
 	watched := spawn(t, b, "watched", func(*actor.Context) {})
 	watcher := watcherOf(t, a, newRecorder())
 	turn(t, watcher, func(ctx *actor.Context) { ctx.Watch(a.RefAt("b:1", "/user/watched")) })
@@ -169,7 +170,7 @@ func TestAnActorForgetsItsWatchersOnANodeThatIsGone(t *testing.T) {
 		return got.Watchers
 	}
 	require.Equal(t, 1, watchers())
-	d.ports["b:1"].NodeGone("a:1", watcher.Location().UID)
+	access.Port.NodeGone(b, "a:1", watcher.Location().UID)
 	require.Zero(t, watchers())
 }
 
@@ -200,9 +201,9 @@ func TestVirtualRefsAreResolvedWhereTheyArrive(t *testing.T) {
 	require.Equal(t, []any{"a:1/system/things/7?", "b:1/system/things/7!"}, r.next(t, 2))
 }
 
-// embedding is a handler that embeds its own VirtualRef.
+// embedding is a handler that shares an allocation with its ref.
 type embedding struct {
-	actor.VirtualRef
+	pid actor.PID
 	handler
 	path string
 }
@@ -212,12 +213,14 @@ func (e *embedding) Path() string { return e.path }
 func TestAVirtualRefIsPartOfItsHandler(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
-	e := &embedding{path: "/things/7", handler: func(msg any, _ actor.PID) error { r.add(msg); return nil }}
-	e.Init(sys, e)
-	e.PID().Tell("!")
+	var e *embedding
+	access.Direct.AllocRefs(1, func(state *embedding, pid actor.PID) { e, state.pid = state, pid })
+	e.path, e.handler = "/things/7", func(msg any, _ actor.PID) error { r.add(msg); return nil }
+	access.Direct.BindRef(sys, e.pid, e)
+	e.pid.Tell("!")
 	require.Equal(t, []any{"!"}, r.next(t, 1))
-	require.Equal(t, "/things/7", e.PID().Path())
-	require.Equal(t, "7", e.PID().Name())
+	require.Equal(t, "/things/7", e.pid.Path())
+	require.Equal(t, "7", e.pid.Name())
 }
 
 func TestARefIsParsedFromItsText(t *testing.T) {

@@ -5,9 +5,7 @@ import "math"
 // Receipt returns a latch that opens once all user messages sent so far to the node of the actor to
 // have arrived there or are lost. Protocols wait for the latch before they resend a message. For a
 // local actor, the latch is already open.
-//
-// Receipt is for Troupe's own packages. It keeps working, but programs don't need it.
-func Receipt(to PID) *Latch {
+func (direct) Receipt(to PID) *Latch {
 	if l := progressOf(to); l != nil {
 		return l.Receipt()
 	}
@@ -19,9 +17,7 @@ func Receipt(to PID) *Latch {
 // Arrivals returns a counter that changes whenever user-message data arrives from the node of the
 // actor from. A protocol that waits for an answer from that node can keep waiting as long as the
 // counter changes. For a local actor, Arrivals returns 0.
-//
-// Arrivals is for Troupe's own packages. It keeps working, but programs don't need it.
-func Arrivals(from PID) uint64 {
+func (direct) Arrivals(from PID) uint64 {
 	if l := progressOf(from); l != nil {
 		return l.Arrivals()
 	}
@@ -52,7 +48,7 @@ func (runtimeOf) SizeLimits(to PID) (frame, message int) {
 	return math.MaxInt, math.MaxInt
 }
 
-// progressLink is implemented by a [Link] that can report the progress of message transfer to and
+// progressLink is implemented by a link that can report the progress of message transfer to and
 // from its node.
 type progressLink interface {
 	Receipt() *Latch

@@ -20,7 +20,7 @@ import (
 type remoteTarget struct {
 	process
 	loc  Location
-	link Link
+	link remoteLink
 	ask  *remoteAsk // state of the remote ask; nil if the target is an actor
 }
 
@@ -42,7 +42,7 @@ func (a *remoteAsk) known() *askScope {
 	return &a.askScope
 }
 
-func newRemoteTarget(s *System, loc *Location, link Link) *remoteTarget {
+func newRemoteTarget(s *System, loc *Location, link remoteLink) *remoteTarget {
 	var t *remoteTarget
 	if wire.IsAskPath(loc.Path) {
 		a := &remoteAsk{}

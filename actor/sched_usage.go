@@ -6,43 +6,29 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
-// DispatcherStats describes the utilisation of a dispatcher, which is a pool of goroutines that run
-// actors.
-type DispatcherStats struct {
-	// Name is "default" for the goroutines that run most actors, and "dedicated/CLASS" for those of
-	// a [Dedicated] class. Actors that are [Pinned] have their own, which aren't listed.
-	Name string
-	// Goroutines is how many actors can be in a turn at once. If one blocks, the default dispatcher
-	// lets another goroutine take its place.
-	Goroutines int
-	// Waiting is how many actors have messages and wait for their turn.
-	Waiting int
-	// Busy is the total time that the dispatcher's goroutines have spent working since the first
-	// call of [System.Dispatchers], which starts the measurement.
-	Busy time.Duration
-}
-
-// Dispatchers returns the statistics of the default goroutine pool and of each [Dedicated] class,
-// sorted by name. It returns nil if Config.Executor is set.
-func (s *System) Dispatchers() []DispatcherStats {
+// Dispatchers implements handle.Stats.
+func (r runtimeOf) Dispatchers() []handle.DispatcherStats {
+	s := r.sys
 	if s.own == nil {
 		return nil
 	}
-	all := []DispatcherStats{s.own.dispatcher(s.clock)}
+	all := []handle.DispatcherStats{s.own.dispatcher(s.clock)}
 	l := &s.own.bulkheads
 	l.mu.Lock()
 	for class, bulkhead := range l.m { //det:ok sorted below
 		all = append(all, bulkhead.dispatcher(class, s.clock))
 	}
 	l.mu.Unlock()
-	slices.SortFunc(all, func(a, b DispatcherStats) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b handle.DispatcherStats) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 
-func (p *workers) dispatcher(clock Clock) DispatcherStats {
-	d := DispatcherStats{Name: "default", Goroutines: len(p.queues), Waiting: p.inbox.len()}
+func (p *workers) dispatcher(clock Clock) handle.DispatcherStats {
+	d := handle.DispatcherStats{Name: "default", Goroutines: len(p.queues), Waiting: p.inbox.len()}
 	for _, q := range p.queues {
 		d.Waiting += int(q.waiting.Load())
 		if q.next.Load() != nil {
@@ -108,10 +94,10 @@ func (r *idleTimes) busy(clock Clock, queues []*queue) time.Duration {
 	return r.last
 }
 
-func (l *bulkhead) dispatcher(class string, clock Clock) DispatcherStats {
+func (l *bulkhead) dispatcher(class string, clock Clock) handle.DispatcherStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return DispatcherStats{Name: "dedicated/" + class, Goroutines: l.most, Waiting: l.ready.len(), Busy: l.usage.read(clock, l.running)}
+	return handle.DispatcherStats{Name: "dedicated/" + class, Goroutines: l.most, Waiting: l.ready.len(), Busy: l.usage.read(clock, l.running)}
 }
 
 // usage sums the time that the goroutines of a [Dedicated] class are busy. Measuring starts with

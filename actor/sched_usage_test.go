@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 func TestDispatchersReportWaitingActorsAndBusyTime(t *testing.T) {
@@ -14,10 +16,10 @@ func TestDispatchersReportWaitingActorsAndBusyTime(t *testing.T) {
 		sys, err := NewSystem("test", Config{})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-		look := func() map[string]DispatcherStats {
+		look := func() map[string]handle.DispatcherStats {
 			synctest.Wait()
-			all := map[string]DispatcherStats{}
-			for _, d := range sys.Dispatchers() {
+			all := map[string]handle.DispatcherStats{}
+			for _, d := range (runtimeOf{sys}).Dispatchers() {
 				all[d.Name] = d
 			}
 			return all

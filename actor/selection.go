@@ -120,7 +120,7 @@ func (s Selection) String() string {
 // If a match in this system refuses a message, [Ref.TryTell] and [Ref.Offer] return the first such
 // error. The other matches still receive the message, so sending it again duplicates it for them.
 func (s Selection) PID() PID {
-	t := &virtualTarget{path: s.pattern}
+	t := newVirtualTarget(s.pattern)
 	t.bind(s.sys, s, selectionRef(s))
 	return PID{p: &t.process}
 }

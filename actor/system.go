@@ -38,7 +38,7 @@ type System struct {
 	logLimiter logging.Limiter
 	exec       Executor
 	own        *workers  // the default executor; nil if Config.Executor is set
-	observer   *Observer // Config.Observer; may be nil
+	observer   *observer // may be nil
 	tracer     Tracer    // Config.Tracer; may be nil
 	logging    logging.Log
 	registry   *codec.Registry
@@ -98,9 +98,9 @@ type System struct {
 }
 
 // wiring holds the network address and the link factory that remoting has passed to
-// [System.Attach].
+// [port.Attach].
 type wiring struct {
-	link func(to Location) Link
+	link func(to Location) remoteLink
 	addr string
 }
 
@@ -129,7 +129,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		name: name, uid: cfg.UID, seed: cfg.Seed, clock: cfg.Clock, exec: cfg.Executor, registry: cfg.Registry,
 		askTimeout: cfg.AskTimeout, stopTimeout: cfg.StopTimeout, turnMax: cfg.TurnMax,
 		temps: newTemps(stripesFor(cfg), cfg.Seed), askLimits: make(askLimits, stripesFor(cfg)),
-		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
+		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.observer, tracer: cfg.Tracer,
 	}
 	s.life = ending.New()
 	_, isMachineClock := s.clock.(realClock)
@@ -280,11 +280,8 @@ func (s *System) Spawn(name string, factory func() Actor, opts ...SpawnOption) (
 	return s.user.spawn(name, factory, opts, nil)
 }
 
-// Internal returns a Spawner for actors below /system. Extensions use it for their own
-// actors, which stop after those below /user.
-//
-// Internal is for Troupe's own packages. It keeps working, but programs don't need it.
-func (s *System) Internal() Spawner { return internal{s} }
+// Spawner implements access.Spawner.
+func (direct) Spawner(s *System) Spawner { return internal{s} }
 
 type internal struct{ s *System }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // brokenCallback is a function that implements every callback interface. Each method calls the
@@ -51,14 +53,14 @@ func TestABrokenCallbackHarmsOnlyItself(t *testing.T) {
 	}
 	for title, c := range map[string]setup{
 		"observer": {config: func(c *actor.Config, bad func()) {
-			c.Observer = &actor.Observer{
+			*c = access.Observe(*c, &access.Observer{
 				Spawn: func(_, _ actor.PID, _ actor.Supervise, _ func() actor.Actor) func() actor.Actor { bad(); return nil },
-				Activity: func(a actor.Activity) {
-					if a.Kind != actor.ActivityHandled {
+				Activity: func(a access.Activity) {
+					if a.Kind != handle.ActivityHandled {
 						bad()
 					}
 				},
-			}
+			})
 		}},
 		"log handler": {config: func(c *actor.Config, bad func()) { c.Logger = slog.New(brokenLog{bad: bad}) }},
 		"tracer":      {config: func(c *actor.Config, bad func()) { c.Tracer = brokenSpans{bad: bad} }},

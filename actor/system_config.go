@@ -83,9 +83,6 @@ type Config struct {
 	// telemetry/otel. Default nil: none. It isn't called for the handling of messages without a
 	// trace.
 	Tracer Tracer
-	// Observer receives callbacks about the system's spawns, messages and other activity. Default
-	// nil: none, at no cost.
-	Observer *Observer
 	// Clock is the system's source of time. Default: the machine's clock.
 	Clock Clock
 	// Memory tells the system how much memory it has. Default: what Go's runtime reports
@@ -98,6 +95,8 @@ type Config struct {
 	// UID is the number that identifies this run (incarnation) of the system. 0 means a random
 	// number. Set it only if runs have to be repeatable.
 	UID uint64
+
+	observer *observer // set by the test kits, with access.Observe; may be nil
 }
 
 // Validate returns an error that names the first invalid field. [NewSystem] calls it.

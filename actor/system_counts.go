@@ -3,25 +3,10 @@ package actor
 import (
 	"sync/atomic"
 
-	"github.com/rs/zerolog"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
-// Counts holds system-wide counters, accumulated since the system started. See also
-// [System.Dropped], [System.Failures] and [System.TypeStats].
-type Counts struct {
-	// Restarts counts restarts of actors.
-	Restarts uint64
-	// Unhandled counts messages that their actors didn't handle.
-	Unhandled uint64
-	// AskTimeouts counts asks that got no answer in time.
-	AskTimeouts uint64
-	// Stashed is the number of messages that are in a stash now.
-	Stashed int
-	// Logged counts the lines of the log by level, from trace to panic.
-	Logged map[zerolog.Level]uint64
-}
-
-// counters holds the atomic counters behind [System.Counts], except for the counts of log lines.
+// counters holds the atomic counters behind handle.Counts, except for the counts of log lines.
 type counters struct {
 	restarts, unhandled, askTimeouts atomic.Uint64
 	// stashed counts the messages in all stashes. It is divided into stripes, so that processors
@@ -38,13 +23,14 @@ func (c *cell) countStashed(n int) {
 	stripes[c.id%uint64(len(stripes))].Add(int64(n))
 }
 
-// Counts returns the current figures. It doesn't block.
-func (s *System) Counts() Counts {
+// Counts implements handle.Stats.
+func (r runtimeOf) Counts() handle.Counts {
+	s := r.sys
 	c, stashed := &s.counters, 0
 	for i := range c.stashed {
 		stashed += int(c.stashed[i].Load())
 	}
-	return Counts{
+	return handle.Counts{
 		Restarts: c.restarts.Load(), Unhandled: c.unhandled.Load(), AskTimeouts: c.askTimeouts.Load(),
 		Stashed: stashed, Logged: s.logging.Counts(),
 	}

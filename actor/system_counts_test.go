@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // clerk stashes strings, unstashes them for true and fails for false. It leaves the rest
@@ -60,12 +61,12 @@ func TestStashedAddsUpTheStashesOfManyActorsAsTheyRestashAndStop(t *testing.T) {
 			all = append(all, pid)
 		}
 		synctest.Wait()
-		require.Equal(t, 3*40, sys.Counts().Stashed)
+		require.Equal(t, 3*40, access.System(sys).Stats.Counts().Stashed)
 
 		for _, pid := range all[:25] {
 			require.NoError(t, actor.GracefulStop(t.Context(), pid))
 		}
-		require.Equal(t, 3*15, sys.Counts().Stashed)
+		require.Equal(t, 3*15, access.System(sys).Stats.Counts().Stashed)
 	})
 }
 
@@ -80,34 +81,34 @@ func checkCounts(t *testing.T) {
 		_, err := actor.AskAs[int](t.Context(), pid, 1)
 		require.NoError(t, err)
 	}
-	before := sys.Counts()
+	before := access.System(sys).Stats.Counts()
 
 	pid.Tell("one")
 	pid.Tell("two")
 	sync()
-	require.Equal(t, 2, sys.Counts().Stashed)
+	require.Equal(t, 2, access.System(sys).Stats.Counts().Stashed)
 	pid.Tell(true)
 	pid.Tell("three")
 	sync()
-	require.Equal(t, 1, sys.Counts().Stashed)
+	require.Equal(t, 1, access.System(sys).Stats.Counts().Stashed)
 	pid.Tell(false)
 	pid.Tell(1.5)
 	sync()
-	got := sys.Counts()
+	got := access.System(sys).Stats.Counts()
 	require.EqualValues(t, 1, got.Restarts)
 	require.EqualValues(t, 1, got.Unhandled)
 	require.Equal(t, 1, got.Stashed, "the restarted actor has stashed the message again")
 	require.Equal(t, before.Logged[zerolog.ErrorLevel]+1, got.Logged[zerolog.ErrorLevel], "the failure")
 	sys.Log().Debug().Msg("below the level")
-	require.Equal(t, before.Logged[zerolog.DebugLevel], sys.Counts().Logged[zerolog.DebugLevel])
+	require.Equal(t, before.Logged[zerolog.DebugLevel], access.System(sys).Stats.Counts().Logged[zerolog.DebugLevel])
 
 	require.Zero(t, got.AskTimeouts)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	_, err = actor.AskAs[int](ctx, pid, "four")
 	require.ErrorIs(t, err, actor.ErrTimeout)
-	require.EqualValues(t, 1, sys.Counts().AskTimeouts)
+	require.EqualValues(t, 1, access.System(sys).Stats.Counts().AskTimeouts)
 
 	require.NoError(t, sys.Stop(t.Context()))
-	require.Zero(t, sys.Counts().Stashed)
+	require.Zero(t, access.System(sys).Stats.Counts().Stashed)
 }

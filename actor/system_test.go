@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // journal collects log lines from many goroutines.
@@ -193,7 +194,7 @@ func TestHooksRunEvenIfTheSystemStopsAtOnce(t *testing.T) {
 	require.Equal(t, "PostStop", seen[len(seen)-1], "hooks run even if the system stops at once")
 	_, err = sys.Spawn("late", func() actor.Actor { return &hooked{r: r} })
 	require.ErrorIs(t, err, actor.ErrStopped)
-	_, err = sys.Internal().Spawn("late", func() actor.Actor { return &hooked{r: r} })
+	_, err = access.Spawner(sys).Spawn("late", func() actor.Actor { return &hooked{r: r} })
 	require.ErrorIs(t, err, actor.ErrStopped)
 	require.ErrorIs(t, pid.TryTell("late"), actor.ErrStopped)
 	_, err = actor.AskAs[int](t.Context(), pid, any("late"))

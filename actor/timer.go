@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -197,7 +198,7 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	ts.add(t)
 	t.arm(s.First)
 	if c.sys.observer != nil {
-		c.sys.act(Activity{Kind: ActivityTimerSet, Actor: PID{p: &c.process}, Message: msg, Schedule: s})
+		c.sys.act(activity{Kind: handle.ActivityTimerSet, Actor: PID{p: &c.process}, Message: msg, Schedule: s})
 	}
 	return TimerHandle{t}
 }
@@ -296,7 +297,7 @@ func (ts *timers) cancel(t *timer) {
 	}
 	if c := t.cell; c.sys.observer != nil {
 		s := Schedule{Key: t.key, Every: t.every, FixedRate: !t.due.IsZero()}
-		c.sys.act(Activity{Kind: ActivityTimerCancelled, Actor: PID{p: &c.process}, Message: t.msg, Schedule: s})
+		c.sys.act(activity{Kind: handle.ActivityTimerCancelled, Actor: PID{p: &c.process}, Message: t.msg, Schedule: s})
 	}
 	t.call.Stop()
 }

@@ -1,6 +1,10 @@
 package actor
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/actors/handle"
+)
 
 // ReceiveTimeout is received when an actor has received no message for the time given to
 // [Context.SetReceiveTimeout].
@@ -44,7 +48,7 @@ func (c *cell) setIdle(d time.Duration) {
 	i := &c.extras().idle
 	i.cancel(c)
 	if c.sys.observer != nil {
-		c.sys.act(Activity{Kind: ActivityReceiveTimeout, Actor: PID{p: &c.process}, After: max(d, 0)})
+		c.sys.act(activity{Kind: handle.ActivityReceiveTimeout, Actor: PID{p: &c.process}, After: max(d, 0)})
 	}
 	if d <= 0 {
 		return

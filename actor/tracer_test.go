@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -80,7 +82,7 @@ func TestTracerSeesMessagesWithATrace(t *testing.T) {
 	require.Equal(t, []any{"plain  <nil>", "traced t+ actor.Func traced", "plain  <nil>", "skip t <nil>"}, done.next(t, 4))
 	require.Equal(t, []any{"begin actor.Func traced of t", "end actor.Func traced: <nil>"}, s.next(t, 2))
 
-	internal, err := sys.Internal().Spawn("x", func() actor.Actor {
+	internal, err := access.Spawner(sys).Spawn("x", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) { done.add(ctx.Trace()) })
 	})
 	require.NoError(t, err)
@@ -211,14 +213,15 @@ func TestTracerSeesAsksOfActors(t *testing.T) {
 
 // loopback is a link that delivers to its own system, as if that were another node.
 type loopback struct {
-	port *actor.Port
-	to   actor.PID
+	sys *actor.System
+	to  actor.PID
 }
 
 func (w loopback) Send(msg any, from actor.PID, _ bool) (*actor.Latch, error) {
 	plain, t := wire.Untrace(msg)
-	w.port.Collect(w.to, w.port.Arrived(w.to, plain, actor.Trace(t)), from)
-	w.port.Flush()
+	var batch handle.Batch
+	access.Port.Collect(&batch, w.to, access.Port.Arrived(w.sys, w.to, plain, actor.Trace(t)), from)
+	access.Port.Flush(&batch)
 	return nil, nil
 }
 
@@ -228,8 +231,7 @@ func TestTracerSeesMessagesBetweenNodes(t *testing.T) {
 	sys, s := tracedSystem(t)
 	got := newRecorder()
 	here := spawn(t, sys, "here", func(ctx *actor.Context) { got.add(ctx.Trace()) })
-	var port actor.Port
-	port, err := sys.Attach("a:1", func(actor.Location) actor.Link { return loopback{&port, here} })
+	err := access.Port.Attach(sys, "a:1", func(actor.Location) access.Link { return loopback{sys, here} })
 	require.NoError(t, err)
 	there := sys.RefOf(actor.Location{System: "test", Addr: "b:1", UID: 7, Path: "/user/there"})
 	there.Tell(actor.WithTrace("m", "t"))

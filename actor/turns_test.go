@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Turns never overlap, however many senders there are. Plain fields are never
@@ -292,7 +293,7 @@ func TestASignalThatAnotherSignalCausesComesBeforeWaitingMessages(t *testing.T) 
 		handled = append(handled, ctx.Message())
 		ctx.Tell(ctx.Self(), "waiting")
 		finishAtOnce := func(_ context.Context, done func(int, error)) { done(0, nil) }
-		actor.AwaitCall(ctx, finishAtOnce, func(int, error) { ctx.Stop(ctx.Self()) })
+		access.Direct.AwaitCall(ctx, finishAtOnce, func(int, error) { ctx.Stop(ctx.Self()) })
 	})
 	pid.Tell("first")
 	require.NoError(t, actor.AwaitTermination(t.Context(), pid))

@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 func TestManyWatchesOnANodeEndInSteps(t *testing.T) {
 	const watchers = 2000
 	synctest.Test(t, func(t *testing.T) {
-		d, a, b := twoSystems(t)
+		_, a, b := twoSystems(t)
 		spawn(t, b, "watched", func(*actor.Context) {})
 		watched := a.RefAt("b:1", "/user/watched")
 		var terminated atomic.Int64
@@ -32,7 +33,7 @@ func TestManyWatchesOnANodeEndInSteps(t *testing.T) {
 		turn(t, youngest, func(ctx *actor.Context) { ctx.Watch(watched) })
 		synctest.Wait()
 
-		d.ports["a:1"].NodeGone("b:1", 77)
+		access.Port.NodeGone(a, "b:1", 77)
 		synctest.Wait()
 		require.Less(t, terminated.Load(), int64(watchers/2))
 		turn(t, youngest, func(ctx *actor.Context) {

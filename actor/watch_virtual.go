@@ -48,12 +48,8 @@ func (w *watches) signal(s signal) bool {
 	return s.kind == signalWatch || s.kind == signalUnwatch
 }
 
-// RefEnded sends [Terminated] to the watchers of ref, a virtual ref created by [System.NewRef]. It
-// has an effect only if the ref's handler supports watches by having a method Watched(yes bool)
-// bool, through which the handler is told whether the ref has watchers.
-//
-// RefEnded is for Troupe's own packages. It keeps working, but programs don't need it.
-func (s *System) RefEnded(ref PID) {
+// Ended implements handle.Refs.
+func (runtimeOf) Ended(ref PID) {
 	if ref.p == nil {
 		return
 	}

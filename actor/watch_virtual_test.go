@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // distant is a handler that represents a target outside this process.
@@ -60,10 +61,10 @@ func TestAVirtualRefCanBeWatched(t *testing.T) {
 		tell(true, watchers...)
 		tell(false, watchers[0])
 		require.Equal(t, []bool{true}, d.changes)
-		sys.RefEnded(ref)
-		sys.RefEnded(ref) // no effect
-		sys.RefEnded(actor.PID{})
-		sys.RefEnded(watchers[0])
+		access.System(sys).Refs.Ended(ref)
+		access.System(sys).Refs.Ended(ref) // no effect
+		access.System(sys).Refs.Ended(actor.PID{})
+		access.System(sys).Refs.Ended(watchers[0])
 		synctest.Wait()
 		require.EqualValues(t, 2, ended.Load())
 

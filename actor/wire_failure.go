@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/base/outage"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -17,7 +18,7 @@ import (
 // is the code on the wire, so the order must not change and new errors go at the end.
 var sentinels = []error{
 	nil, ErrStopped, ErrNameTaken, ErrBadName, ErrMailboxFull, ErrTimeout, ErrDeadLetter, ErrNoRecipient,
-	ErrStashFull, ErrAttached, ErrBackpressure, ErrKilled, ErrCallCycle,
+	ErrStashFull, handle.ErrAttached, ErrBackpressure, ErrKilled, ErrCallCycle,
 	ErrStashed, context.DeadlineExceeded, context.Canceled,
 	codec.ErrUnregistered, codec.ErrMalformed, codec.ErrTooLarge, codec.ErrTooDeep, codec.ErrDenied,
 	ErrOverloaded, ErrCancelled, ErrMoved,

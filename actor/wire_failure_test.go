@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 var (
@@ -39,7 +40,7 @@ func TestErrorsKeepTheirIdentity(t *testing.T) {
 	}
 	all := []error{
 		actor.ErrStopped, actor.ErrNameTaken, actor.ErrBadName, actor.ErrMailboxFull, actor.ErrTimeout, actor.ErrDeadLetter, actor.ErrNoRecipient,
-		actor.ErrStashFull, actor.ErrAttached, actor.ErrBackpressure, actor.ErrKilled, actor.ErrCallCycle, actor.ErrStashed,
+		actor.ErrStashFull, handle.ErrAttached, actor.ErrBackpressure, actor.ErrKilled, actor.ErrCallCycle, actor.ErrStashed,
 		context.DeadlineExceeded, context.Canceled,
 		codec.ErrUnregistered, codec.ErrMalformed, codec.ErrTooLarge, codec.ErrTooDeep, codec.ErrDenied, errSoldOut,
 		actor.ErrOverloaded,

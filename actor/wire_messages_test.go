@@ -63,7 +63,7 @@ func TestMessagesOnTheWire(t *testing.T) {
 	sys, err := NewSystem("shop", Config{Logger: &quiet, UID: 7, Seed: 1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-	_, err = sys.Attach("a:2551", func(Location) Link { return nowhere{} })
+	err = port{}.Attach(sys, "a:2551", func(Location) remoteLink { return nowhere{} })
 	require.NoError(t, err)
 	require.NoError(t, codec.Register[string](sys.registry, "string"))
 	far := sys.RefOf(Location{System: "shop", Addr: "b:2552", UID: 9, Path: "/user/till", ID: 11})

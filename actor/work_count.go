@@ -98,7 +98,7 @@ func (c *cell) countWork(k *continuation) {
 	}
 	if c.isMoving() && !k.await {
 		c.x.drain.workBegan = c.sys.clock.Now()
-		if TraitsOf(c.msg).ReadOnly {
+		if (direct{}).TraitsOf(c.msg).ReadOnly {
 			k.kind = readWork
 		}
 	}

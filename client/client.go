@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
@@ -35,7 +36,7 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 	}
 	cfg = cfg.withDefaults()
 	out := newSendQueue(sys, cfg.BufferMax)
-	pid, err := sys.Internal().Spawn("", func() actor.Actor { return newConnector(sys, cfg, out) })
+	pid, err := access.Spawner(sys).Spawn("", func() actor.Actor { return newConnector(sys, cfg, out) })
 	if err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
 	}
@@ -144,7 +145,7 @@ type remoteRef struct {
 // a sender that may block must wait for free capacity, Send instead returns actor.ErrBackpressure
 // and a latch that opens when the sender should retry.
 func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
-	if _, asked := actor.AskDeadline(e.From); e.MayBlock && !asked {
+	if _, asked := access.Direct.AskDeadline(e.From); e.MayBlock && !asked {
 		if retry := r.out.capacityLatch(r.target); retry != nil {
 			return retry, actor.ErrBackpressure
 		}

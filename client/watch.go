@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
@@ -81,7 +82,7 @@ func (c *connector) sendWatch(n uint64) {
 func (c *connector) endWatch(ctx *actor.Context, n uint64) {
 	if w := c.watches[n]; w != nil {
 		c.forgetWatch(n)
-		ctx.System().RefEnded(w.ref)
+		access.System(ctx.System()).Refs.Ended(w.ref)
 	}
 }
 

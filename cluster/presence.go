@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
@@ -83,7 +84,7 @@ func (c *Cluster) startPresence() error {
 	if err := c.sys.OnStop(actor.PhaseClusterExiting, "remove the presence of the cluster", p.remove); err != nil {
 		return err
 	}
-	pid, err := c.sys.Internal().Spawn("cluster-presence", func() actor.Actor { return p })
+	pid, err := access.Spawner(c.sys).Spawn("cluster-presence", func() actor.Actor { return p })
 	if err == nil {
 		c.up.Notify(func() { pid.Tell(presenceDue{}) })
 	}

@@ -75,5 +75,5 @@ func (s suspector) receive(now time.Time, msg any, heartbeats *heartbeatState) (
 
 func (s suspector) trafficOf(n membership.Node) traffic {
 	at := s.c.refTo(n, heartbeatPath)
-	return traffic{sent: access.System(s.c.sys).Refs.Enqueued(at), arrived: actor.Arrivals(at)}
+	return traffic{sent: access.System(s.c.sys).Refs.Enqueued(at), arrived: access.Direct.Arrivals(at)}
 }

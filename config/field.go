@@ -193,7 +193,6 @@ var inCode = map[string]string{
 	"actor.Config.Executor": "code",
 	"actor.Config.Logger":   "the program's logger; see system.logLevels and system.logJSON",
 	"actor.Config.Memory":   "code",
-	"actor.Config.Observer": "code",
 	"actor.Config.Registry": "the types of the program's messages",
 	"actor.Config.Tracer":   "code",
 

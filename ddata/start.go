@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -44,7 +45,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 		return nil, err
 	}
 	r := newReplicator(d, users)
-	if _, err := d.sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor { return r }); err != nil {
+	if _, err := access.Spawner(d.sys).Spawn("ddata-"+cfg.name(), func() actor.Actor { return r }); err != nil {
 		return nil, err
 	}
 	cl.Ended().Notify(d.end)

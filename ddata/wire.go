@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // envelope carries a batch of protocol messages between replicators. It identifies the sender by
@@ -144,7 +145,7 @@ func (s *sender) tell(to membership.Node, encoded []byte) {
 		return
 	}
 	replicator.Tell(envelope{From: s.self, encoded: encoded})
-	actor.Receipt(replicator).Notify(func() { s.inTransit.Delete(key) })
+	access.Direct.Receipt(replicator).Notify(func() { s.inTransit.Delete(key) })
 }
 
 // transfer identifies a large envelope that is in flight to a node, so that duplicates can be

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -202,7 +203,7 @@ func TestAStoppingConsumerWaitsForTheLastCopyOnlyForALimitedTime(t *testing.T) {
 
 func TestAHeldConfirmationWhoseNoticeIsLostIsReleasedAtATick(t *testing.T) {
 	var lost atomic.Int32
-	losesNotices := &actor.Observer{Send: func(s actor.Sending) (any, error) {
+	losesNotices := &access.Observer{Send: func(s access.Sending) (any, error) {
 		if _, isNotice := s.Message.(*heldConfirmation); isNotice {
 			lost.Add(1)
 			// A refused message would upset testkit's count of messages, so send one without an effect.
@@ -210,7 +211,7 @@ func TestAHeldConfirmationWhoseNoticeIsLostIsReleasedAtATick(t *testing.T) {
 		}
 		return s.Message, nil
 	}}
-	withForwarding(t, actor.Config{Observer: losesNotices}, func(t *testing.T, f *forwarding) {
+	withForwarding(t, access.Observe(actor.Config{}, losesNotices), func(t *testing.T, f *forwarding) {
 		backup := &fakeBackup{}
 		d := f.expect(1, backup)
 		d.Confirm()

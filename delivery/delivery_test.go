@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -96,10 +97,10 @@ func (w *worker) Receive(ctx *actor.Context) {
 
 // lossy returns an observer that loses a percentage of the messages between producers and
 // consumers.
-func lossy(percent int, seed uint64) *actor.Observer {
+func lossy(percent int, seed uint64) *access.Observer {
 	var mu sync.Mutex
 	random := rand.New(rand.NewPCG(seed, 3))
-	return &actor.Observer{Send: func(s actor.Sending) (any, error) {
+	return &access.Observer{Send: func(s access.Sending) (any, error) {
 		switch s.Message.(type) {
 		case core.Join, core.Joined, core.Pull, core.Items, core.Gone:
 			mu.Lock()
@@ -118,7 +119,7 @@ func inCluster(t *testing.T, loss int, f func(t *testing.T, w *clustertest.World
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		seed := uint64(0)
 		w.Configure = func(c *clustertest.Config) {
-			c.System.Observer = lossy(loss, seed)
+			c.System = access.Observe(c.System, lossy(loss, seed))
 			seed++
 			require.NoError(t, delivery.Register(c.System.Registry))
 		}

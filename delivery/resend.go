@@ -3,6 +3,7 @@ package delivery
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // resends prevents a producer from retransmitting messages that are still in transit to another
@@ -28,7 +29,7 @@ func (r resends) filter(consumer actor.PID, m core.Pull) core.Pull {
 	if !known || last.stream != m.Stream || last.from != m.From {
 		last = resend{stream: m.Stream, from: m.From}
 		if m.Before == 0 {
-			last.arrived = actor.Receipt(consumer)
+			last.arrived = access.Direct.Receipt(consumer)
 		}
 	}
 	last.gap = m.Before > 0
@@ -46,7 +47,7 @@ func (r resends) sent(consumer actor.PID, m core.Items) {
 	switch last, known := r[consumer]; {
 	case !known:
 	case m.Seq <= last.from:
-		last.arrived = actor.Receipt(consumer)
+		last.arrived = access.Direct.Receipt(consumer)
 		r[consumer] = last
 	case !last.gap:
 		delete(r, consumer)

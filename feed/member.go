@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 )
@@ -71,7 +72,7 @@ func (m *member) assign(id Partition) error {
 	b := &buffer{shared: m.shared, id: id}
 	for {
 		m.spawned++
-		pid, err := m.sys.Internal().Spawn(fmt.Sprintf("feed-%s-%d", m.name, m.spawned), func() actor.Actor { return &partition{buffer: b, to: m.to} },
+		pid, err := access.Spawner(m.sys).Spawn(fmt.Sprintf("feed-%s-%d", m.name, m.spawned), func() actor.Actor { return &partition{buffer: b, to: m.to} },
 			actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}) // a restart would forget unconfirmed records
 		if err == nil {
 			m.assigned[id] = &assignment{buffer: b, pid: pid}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -51,7 +52,7 @@ func (rt *route) findKey() error {
 	}
 	k.required = k.header != nil && k.header.field.isRequired()
 	empty, _ := in.newValue()
-	k.harmless = rt.pattern.method == http.MethodGet || actor.TraitsOf(empty.Elem().Interface()).ReadOnly || rt.idempotent && k.header == nil
+	k.harmless = rt.pattern.method == http.MethodGet || access.Direct.TraitsOf(empty.Elem().Interface()).ReadOnly || rt.idempotent && k.header == nil
 	k.declared = rt.idempotent
 	if k.identified || k.header != nil {
 		k.texts = newRequestTexts(rt.pattern, in)

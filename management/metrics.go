@@ -14,7 +14,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/clustered/clusteraccess"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
@@ -120,7 +122,7 @@ func (m *metrics) ofAsks(all []asks.StatsSnapshot) {
 func (m *metrics) ofActors(sys *actor.System) {
 	m.gauge("actors", "Actors on this node, including the runtime's actors.", sampleValue(sys.Actors()))
 	m.ofTypes(sys.TypeStats())
-	m.ofDispatchers(sys.Dispatchers())
+	m.ofDispatchers(access.System(sys).Stats.Dispatchers())
 	var dropped []Sample
 	for r := actor.DropStopped; r <= actor.DropOverloaded; r++ {
 		dropped = append(dropped, Sample{float64(sys.Dropped(r)), []string{"reason", r.String()}})
@@ -131,7 +133,7 @@ func (m *metrics) ofActors(sys *actor.System) {
 	}
 	m.gauge("mailbox_bytes", "Bytes that count against the mailbox budget.", sampleValue(sys.MailboxBytes()))
 	m.counter("actor_failures_total", "Failures of actors.", sampleValue(sys.Failures()))
-	counts := sys.Counts()
+	counts := access.System(sys).Stats.Counts()
 	m.counter("actor_restarts_total", "Restarts of actors.", sampleValue(counts.Restarts))
 	m.gauge("actor_stash_size", "Messages in the stashes of actors.", sampleValue(counts.Stashed))
 	m.counter("unhandled_total", "Messages that their actors didn't handle.", sampleValue(counts.Unhandled))
@@ -170,7 +172,7 @@ func (m *metrics) ofTypes(all []actor.TypeStats) {
 }
 
 // ofDispatchers adds the utilisation metrics of the dispatchers, whose goroutines run the actors.
-func (m *metrics) ofDispatchers(all []actor.DispatcherStats) {
+func (m *metrics) ofDispatchers(all []handle.DispatcherStats) {
 	var goroutines, waiting, busy []Sample
 	for _, d := range all {
 		label := []string{"dispatcher", d.Name}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // responder is the actor that serves management requests from other nodes.
@@ -23,7 +24,7 @@ func startResponder(peers *peers) error {
 		a := &responder{peers: peers}
 		err := registerTypes(sys.Registry())
 		if err == nil {
-			_, err = sys.Internal().Spawn(responderName, func() actor.Actor { return a })
+			_, err = access.Spawner(sys).Spawn(responderName, func() actor.Actor { return a })
 		}
 		return a, err
 	})

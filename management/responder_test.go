@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
@@ -20,7 +21,7 @@ func TestInvalidAnswersOfOtherNodesBecomeValidResponses(t *testing.T) {
 		for _, p := range []*peers{{cl: a}, {cl: b, routes: routeTable{nodeRoute("/x", handlers{get: fails})}}} {
 			require.NoError(t, startResponder(p))
 		}
-		_, err := c.System().Internal().Spawn(responderName, func() actor.Actor {
+		_, err := access.Spawner(c.System()).Spawn(responderName, func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) { ctx.Reply(peerResponse{Status: 7}) })
 		})
 		require.NoError(t, err)

@@ -199,7 +199,7 @@ func (e *entity) act(ctx *actor.Context, c *command) {
 		_ = ctx.Stash() // if the stash is full, the command becomes a dead letter
 	case c.plan.verdict == unhandled:
 		e.unhandled(ctx, c)
-	case (c.stores() || len(c.plan.reminders) > 0) && actor.TraitsOf(ctx.Message()).ReadOnly:
+	case (c.stores() || len(c.plan.reminders) > 0) && access.Direct.TraitsOf(ctx.Message()).ReadOnly:
 		e.refuse(ctx, c, fmt.Errorf("%w: the request %T declares that it is read-only, but its effect stores events, changes reminders "+
 			"or deletes; return an effect that stores nothing, or remove ReadOnly from its RequestTraits", ErrInvalid, ctx.Message()))
 	case len(c.plan.reminders) > 0:

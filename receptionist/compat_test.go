@@ -12,6 +12,7 @@ import (
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
@@ -51,7 +52,7 @@ func TestAStreamOpensBesideANodeThatCannotDecodePins(t *testing.T) {
 		a, old := w.Open("a:1"), w.Open("old:1")
 		require.NoError(t, Start(a))
 		testkit.Must(ddata.Start(old, ddata.Config{Name: "receptionist"}))
-		testkit.Must(old.System().Internal().Spawn(replicatorName, func() actor.Actor { return actor.Func(func(*actor.Context) {}) }))
+		testkit.Must(access.Spawner(old.System()).Spawn(replicatorName, func() actor.Actor { return actor.Func(func(*actor.Context) {}) }))
 		w.AwaitUp(time.Minute)
 		time.Sleep(5 * time.Second)
 		begun := time.Now()
@@ -70,7 +71,7 @@ func TestBesideRelease010AStreamEndsWhenAMemberWasUnreachable(t *testing.T) {
 		require.NoError(t, Start(a))
 		require.NoError(t, registerTypes(old.System().Registry()))
 		data := testkit.Must(ddata.Start(old, ddata.Config{Name: "receptionist"}))
-		testkit.Must(old.System().Internal().Spawn(replicatorName, func() actor.Actor {
+		testkit.Must(access.Spawner(old.System()).Spawn(replicatorName, func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
 				if m, ok := ctx.Message().(pin); ok && m.Hold {
 					ctx.Reply(true)

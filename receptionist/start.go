@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
@@ -50,7 +51,7 @@ func start(cl *cluster.Cluster) error {
 	}
 	// Spawn the relay before the replicator. Other members send to the relay as soon as the replicator
 	// has advertised a subscription.
-	if _, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} }); err != nil {
+	if _, err := access.Spawner(sys).Spawn(relayName, func() actor.Actor { return relayActor{dir} }); err != nil {
 		return err
 	}
 	r := newReplicator(cl, data, dir)
@@ -59,7 +60,7 @@ func start(cl *cluster.Cluster) error {
 	}
 	// The factory reuses r, so that a restart keeps its record of the contents of the directory and
 	// the distributed data.
-	if _, err := sys.Internal().Spawn(replicatorName, func() actor.Actor { return r }); err != nil {
+	if _, err := access.Spawner(sys).Spawn(replicatorName, func() actor.Actor { return r }); err != nil {
 		return err
 	}
 	cl.Ended().Notify(func() {

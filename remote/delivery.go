@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -42,9 +44,9 @@ type delivery struct {
 	senders   names[actor.PID]
 	types     names[*codec.Decoding]
 	indexes   indexes
-	port      actor.Port // this connection's handle for batched delivery to local actors
-	key       []byte     // reusable buffer for building cache keys
-	ask       receiver   // reusable receiver value for messages addressed to asks
+	batch     handle.Batch // messages for a local actor that flushBatch will deliver
+	key       []byte       // reusable buffer for building cache keys
+	ask       receiver     // reusable receiver value for messages addressed to asks
 	// links holds preallocated link values, which are allocated in batches to save time. Each
 	// incoming ask uses one of them for the ref through which its reply is sent.
 	links []link
@@ -59,7 +61,7 @@ type delivery struct {
 // forDecoder returns a delivery for the same connection with empty caches. It only reads fields that
 // are constant after the handshake, so any goroutine may call it.
 func (d *delivery) forDecoder() *delivery {
-	return &delivery{node: d.node, peer: d.peer, from: d.from, who: d.who, class: d.class, scope: d.node.scopeFor(d.class), lane: d.lane, port: d.node.port}
+	return &delivery{node: d.node, peer: d.peer, from: d.from, who: d.who, class: d.class, scope: d.node.scopeFor(d.class), lane: d.lane}
 }
 
 // decoderExit records that a decoder or a tracer has called runtime.Goexit, and that the message in
@@ -190,10 +192,10 @@ func (d *delivery) deliver(m *proto.Message) error {
 		return nil
 	}
 	if m.Timeout > 0 {
-		d.port.SetAskTimes(from, d.arrival(), m.Timeout)
+		access.Port.SetAskTimes(from, d.arrival(), m.Timeout)
 	}
 	if m.IsForwarded() {
-		d.port.SetAskHandled(from)
+		access.Port.SetAskHandled(from)
 	}
 	if len(m.Metadata) > 0 && d.class == Member {
 		msg = wire.Carried{Metadata: wire.Metadata(m.Metadata)}.On(msg)
@@ -226,7 +228,7 @@ func (d *delivery) collectTraced(to *receiver, msg any, from actor.PID, trace ac
 		}
 		d.collect(to, msg, from)
 	}()
-	msg = d.port.Arrived(to.actor, msg, trace)
+	msg = access.Port.Arrived(d.node.sys, to.actor, msg, trace)
 	returned = true
 }
 
@@ -234,13 +236,13 @@ func (d *delivery) collectTraced(to *receiver, msg any, from actor.PID, trace ac
 // is delivered immediately.
 func (d *delivery) collect(to *receiver, msg any, from actor.PID) {
 	if !to.actor.IsZero() {
-		d.port.Collect(to.actor, msg, from)
-	} else if !d.port.DeliverAnswer(to.id, msg, from) {
-		d.port.Deliver(string(to.ask), to.id, msg, from)
+		access.Port.Collect(&d.batch, to.actor, msg, from)
+	} else if !access.Port.DeliverAnswer(d.node.sys, to.id, msg, from) {
+		access.Port.Deliver(d.node.sys, string(to.ask), to.id, msg, from)
 	}
 }
 
-func (d *delivery) flushBatch() { d.port.Flush() }
+func (d *delivery) flushBatch() { access.Port.Flush(&d.batch) }
 
 // countDelivered adds the messages delivered since its last call to the peer's statistics.
 func (d *delivery) countDelivered() {
@@ -372,7 +374,7 @@ func (d *delivery) askerAt(loc *actor.Location) actor.PID {
 	l := &d.links[0]
 	d.links = d.links[1:]
 	l.init(d.peer, loc)
-	return d.port.AskerAt(*loc, l)
+	return access.Port.AskerAt(d.node.sys, *loc, l)
 }
 
 func (d *delivery) typeOf(name []byte) (*codec.Decoding, error) {
@@ -471,7 +473,7 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 		e.From = proto.Sender{}
 	} else if m.IsForwarded() {
 		if from, err := d.sender(m); err == nil {
-			d.port.SetAskHandled(from)
+			access.Port.SetAskHandled(from)
 		}
 	}
 	r := d.node

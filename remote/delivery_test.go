@@ -38,7 +38,7 @@ func TestNamesForgetTheLeastUsed(t *testing.T) {
 func TestAMessageForTheFormerProcessIsRefused(t *testing.T) {
 	r := guarded(t, Config{})
 	for uid, want := range map[uint64]error{0: nil, r.self.UID: nil, r.self.UID + 1: errIncarnation} {
-		d := &delivery{node: r.node, port: r.port, who: testPeer, class: Member, scope: r.node.scopeFor(Member)}
+		d := &delivery{node: r.node, who: testPeer, class: Member, scope: r.node.scopeFor(Member)}
 		frame := proto.AppendMessage(nil, testPeer, proto.BareForm, actor.Location{UID: uid, Path: "/user/x"}, actor.Location{}, 0, "string")
 		var m proto.Message
 		require.NoError(t, m.Read(frame[proto.HeaderSize+1:]))
@@ -88,7 +88,7 @@ func BenchmarkDelivery(b *testing.B) {
 	} {
 		b.Run(c.title, func(b *testing.B) {
 			p, _ := r.peer("x:1", Member)
-			d := &delivery{node: r.node, port: r.port, peer: p, who: who, lane: proto.LaneOrdinary, scope: r.node.scopeFor(Member)}
+			d := &delivery{node: r.node, peer: p, who: who, lane: proto.LaneOrdinary, scope: r.node.scopeFor(Member)}
 			d.indexes.tally = proto.NewTally(proto.TableMax)
 			d.indexes.next = &indexTable{names: proto.NewNameTable(1, keys)}
 			require.NoError(b, d.indexes.taken(r.node, who, 1))
@@ -120,7 +120,7 @@ func TestAClientsPayloadIsNotCopiedForItsDecoder(t *testing.T) {
 	require.NoError(t, codec.Register[uncopied](r.sys.Registry(), "uncopied"))
 	who := testPeer
 	who.Capabilities.Features = proto.FeatureS2
-	d := &delivery{node: r.node, port: r.port, peer: &peer{}, who: who, class: Client, scope: r.scopeFor(Client)}
+	d := &delivery{node: r.node, peer: &peer{}, who: who, class: Client, scope: r.scopeFor(Client)}
 	body := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(body[:size/10])
 	for _, path := range []string{"/user/api", "/user/private"} { // the second is decoded for a dead letter

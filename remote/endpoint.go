@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -42,7 +43,7 @@ var errEarlierSelf = errors.New("the ref is of an earlier incarnation of this no
 // linkTo returns the link through which a ref sends to the remote actor at the given location. The
 // link drops all messages if the actor is on an earlier incarnation of this node, or if the limit
 // on peers is reached.
-func (r *endpoint) linkTo(to actor.Location) actor.Link {
+func (r *endpoint) linkTo(to actor.Location) access.Link {
 	if to.Addr == r.self.Addr {
 		return &deadLink{node: r.node, to: to, reason: actor.DropStopped, cause: errEarlierSelf}
 	}

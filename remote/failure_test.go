@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
@@ -384,7 +385,7 @@ func TestStartFailsIfThePortIsTaken(t *testing.T) {
 	_, err := remote.Start(b.sys, remote.Config{Listen: a.rem.Addr()})
 	require.ErrorContains(t, err, a.rem.Addr()+": bind: ") // each system has its own words for the rest
 	_, err = remote.Start(b.sys, remote.Config{})
-	require.ErrorIs(t, err, actor.ErrAttached)
+	require.ErrorIs(t, err, handle.ErrAttached)
 }
 
 func TestConfigSaysWhatIsWrong(t *testing.T) {

@@ -98,7 +98,7 @@ func newInbound(n *node, owner inboundOwner, large *budget, id uint64, conn tran
 	i := &inbound{id: id, owner: owner, host: hostOf(conn.Peer()), frames: proto.Splitter{Max: proto.SmallFrameMax}}
 	i.conn = conn
 	i.greeting.node, i.greeting.conn = n, conn
-	i.node, i.port, i.from = n, n.port, conn.Peer()
+	i.node, i.from = n, conn.Peer()
 	i.parts.node, i.parts.budget, i.parts.conn, i.parts.back, i.parts.stalled = n, large, id, &i.replyStream, i.stalled
 	return i
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -24,7 +25,6 @@ const maxWarned = 1000
 // node holds the settings, identity and state of the local node, which all parts of remoting share.
 type node struct {
 	sys       *actor.System
-	port      actor.Port
 	cfg       Config
 	limits    assoc.Limits
 	self      proto.Identity
@@ -184,7 +184,7 @@ func (n *node) logUntrusted() *zerolog.Event {
 
 // drop reports msg as a dead letter, and returns the error for its sender.
 func (n *node) drop(to actor.Location, msg any, from actor.PID, reason actor.DropReason, cause error) error {
-	n.port.Drop(to, msg, from, reason, cause)
+	access.Port.Drop(n.sys, to, msg, from, reason, cause)
 	return &actor.DeadLetterError{Reason: reason, Cause: cause}
 }
 
@@ -218,7 +218,7 @@ func (n *node) deadLetters(scope codec.Scope, addr string, envelopes []proto.Env
 			msgs[i] = Undecodable{Name: string(e.Name), Size: len(e.Body)}
 		}
 		to := actor.Location{System: n.self.System, Addr: addr, UID: e.TargetUID, Path: string(e.Path), ID: e.ID}
-		n.port.Drop(to, msgs[i], n.sys.RefOf(e.From.Location(&author)), reason, cause)
+		access.Port.Drop(n.sys, to, msgs[i], n.sys.RefOf(e.From.Location(&author)), reason, cause)
 	}
 }
 

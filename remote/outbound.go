@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
@@ -299,7 +300,7 @@ func (o *outbound) settle() {
 	}
 	lost.InDoubt = missing - lost.Lost
 	b.instruments.dropMany(actor.DropConnectionLost, lost.Lost)
-	b.node.port.Lost(lost.Lost)
+	access.Port.Lost(b.node.sys, lost.Lost)
 	b.instruments.inDoubt.Add(lost.InDoubt)
 	if b.node.closing.Load() && lost.Lost > 0 { // no subscriber is left for the event
 		b.node.log().Warn().Str("peer", b.addr).Uint64("lost", lost.Lost).Uint64("inDoubt", lost.InDoubt).

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Remote connects an actor system to other actor systems. Create one with [Start]. All methods are
@@ -27,7 +28,7 @@ type operations interface {
 	RotateConnections(over time.Duration)
 	Close()
 	Flush(ctx context.Context) error
-	linkTo(to actor.Location) actor.Link
+	linkTo(to actor.Location) access.Link
 }
 
 // Addr returns the "host:port" by which other nodes know this one.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/failure/callback"
@@ -215,7 +216,7 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID, last 
 	}
 	arrivals := func() (n uint64) {
 		for _, o := range owned {
-			n += actor.Arrivals(o.owner)
+			n += access.Direct.Arrivals(o.owner)
 		}
 		return n
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
@@ -67,7 +68,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	}
 	if err == nil {
 		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Capabilities: cfg.capabilities(), Release: release.Current()}
-		r.port, err = sys.Attach(addr, r.linkTo)
+		err = access.Port.Attach(sys, addr, r.linkTo)
 	}
 	if err != nil {
 		releaseKeys()

@@ -83,7 +83,7 @@ func (c *config) sharesQueue() bool {
 // Such an option works only if the backlog is in the mailbox, so it rules out a shared queue.
 func mayShapeMailbox(o actor.SpawnOption) bool {
 	switch o.(type) {
-	case actor.Supervise, actor.ShedAsks, actor.StashMax, actor.Intercept, actor.Lifetime, actor.UniqueName, actor.Dedicated, actor.Pinned:
+	case actor.Supervise, actor.ShedAsks, actor.StashMax, actor.Intercept, actor.Lifetime, actor.Dedicated, actor.Pinned:
 		return false
 	}
 	return true

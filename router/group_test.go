@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -220,7 +221,7 @@ func (f *far) SendSystem(byte, actor.PID)                      {}
 func TestLocalRouteesArePreferred(t *testing.T) {
 	sys := testkit.New(t)
 	wire := &far{}
-	testkit.Must(sys.Attach("10.0.0.1:2551", func(actor.Location) actor.Link { return wire }))
+	require.NoError(t, access.Port.Attach(sys, "10.0.0.1:2551", func(actor.Location) access.Link { return wire }))
 	candidates := echoes(sys, "near")[0]
 	away := sys.RefAt("10.0.0.2:2551", "/user/away")
 	source := &byHand{}

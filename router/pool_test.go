@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -500,7 +501,7 @@ func TestEveryKindOfSpawnerCanStartARouter(t *testing.T) {
 		})
 	})).Tell("go")
 	for path, pool := range map[string]actor.PID{
-		"/system/pool":     testkit.Must(Pool(sys.Internal(), "pool", 2, newEcho, RoundRobin{})),
+		"/system/pool":     testkit.Must(Pool(access.Spawner(sys), "pool", 2, newEcho, RoundRobin{})),
 		"/user/pool":       testkit.Must(Pool(sys, "pool", 2, newEcho, RoundRobin{})),
 		"/user/parent/own": <-spawned, "/user/parent/grouped": <-spawned,
 	} {

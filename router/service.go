@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
@@ -27,7 +28,7 @@ func (s Service[M]) Follow(publish func([]actor.PID)) (func(), error) {
 	if s.System == nil {
 		return nil, errors.New("Service.System is nil: give the system whose receptionist knows the key")
 	}
-	pid, err := s.System.Internal().Spawn("", func() actor.Actor { return &follower[M]{s, publish} })
+	pid, err := access.Spawner(s.System).Spawn("", func() actor.Actor { return &follower[M]{s, publish} })
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
@@ -145,7 +146,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if err := t.reminders.Start(t.cluster, t.entities.Ref); err != nil {
 		return err
 	}
-	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &monitor{Type: t} })
+	_, err = actor.SpawnTyped(access.Spawner(t.sys), kind, func() actor.Receiver[any] { return &monitor{Type: t} })
 	return err
 }
 

@@ -3,8 +3,8 @@ package sharding
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
@@ -50,7 +50,7 @@ func (r *region) noteTransit(now time.Time) {
 		if r.arrivals[m.Node] == nil {
 			r.arrivals[m.Node] = &forward.Progress{}
 		}
-		if r.arrivals[m.Node].Changed(actor.Arrivals(r.regionAt(m.Node))) {
+		if r.arrivals[m.Node].Changed(access.Direct.Arrivals(r.regionAt(m.Node))) {
 			r.core.Arriving(m.Node)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/router"
@@ -106,11 +107,11 @@ func withUnsendable(t *testing.T, test func(t *testing.T, cl *cluster.Cluster, f
 		var mu sync.Mutex
 		var found []string
 		w.Configure = func(c *clustertest.Config) {
-			c.System.Observer = &actor.Observer{Unsendable: func(_ reflect.Type, err error) {
+			c.System = access.Observe(c.System, &access.Observer{Unsendable: func(_ reflect.Type, err error) {
 				mu.Lock()
 				defer mu.Unlock()
 				found = append(found, err.Error())
-			}}
+			}})
 			require.NoError(t, codec.RegisterAll(c.System.Registry,
 				codec.Named[knownAsk]("ask"), codec.Named[knownTell]("tell"),
 				codec.Named[knownReplyTo]("replyTo"), codec.Named[knownWrapper]("wrapper")))

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -135,7 +136,7 @@ func TestAShardThatGivesUpTheStatesKeepsNoRequestOpen(t *testing.T) {
 		require.NoError(t, b.sh.Drain(t.Context()))
 		require.Equal(t, reading{ID: "e", Node: "c:1"}, a.mustRead("e"))
 		synctest.Wait()
-		require.Zero(t, c.System().TempNames())
+		require.Zero(t, access.System(c.System()).Stats.TempNames())
 		w.Net.Heal("b:1", "c:1")
 	})
 }

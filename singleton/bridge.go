@@ -53,13 +53,13 @@ func (b *bridge) send(manager actor.PID, host *failover.Peer, e envelope) (retry
 		return nil, forward.ErrHold
 	}
 	var kept *failover.Kept[envelope]
-	if !e.from.IsZero() && actor.TraitsOf(e.msg).ReadOnly {
+	if !e.from.IsZero() && access.Direct.TraitsOf(e.msg).ReadOnly {
 		kept = b.kept.Keep(e, failover.Read, e.from, host)
 	}
 	if kept == nil {
-		return actor.TellOrRetry(manager, e.wrapped(asCarried), e.from, true)
+		return access.Direct.TellOrRetry(manager, e.wrapped(asCarried), e.from, true)
 	}
-	return kept.Sent(actor.TellOrRetry(manager, e.wrapped(asCarried), kept.Sender(), true))
+	return kept.Sent(access.Direct.TellOrRetry(manager, e.wrapped(asCarried), kept.Sender(), true))
 }
 
 // hold appends e to buffer if host is suspected and the capacity reserved for that host isn't used

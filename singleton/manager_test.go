@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -256,7 +257,7 @@ func (m *managed) requireLeased(t *testing.T) {
 func TestAManagerThatGivesUpItsSuccessorKeepsNoRequestOpen(t *testing.T) {
 	manage(t, nil, func(t *testing.T, m *managed) {
 		var asked atomic.Bool
-		_, err := m.sys.Internal().Spawn(managerName("clerk"), func() actor.Actor {
+		_, err := access.Spawner(m.sys).Spawn(managerName("clerk"), func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
 				if _, ok := ctx.Message().(succession); ok {
 					asked.Store(ctx.Sender().Location().Path != "") // names the request, as a connection would
@@ -272,9 +273,9 @@ func TestAManagerThatGivesUpItsSuccessorKeepsNoRequestOpen(t *testing.T) {
 		m.manager.Tell(&owner.Leave{})
 		time.Sleep(warm.Timeout / 4) // before the request is repeated, which opens a second one
 		require.True(t, asked.Load())
-		require.Equal(t, 1, m.sys.TempNames())
+		require.Equal(t, 1, access.System(m.sys).Stats.TempNames())
 		time.Sleep(warm.Timeout)
-		require.Zero(t, m.sys.TempNames())
+		require.Zero(t, access.System(m.sys).Stats.TempNames())
 	})
 }
 

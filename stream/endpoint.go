@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/base/secret"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/streams/flow"
@@ -43,7 +44,7 @@ func (h *systemState) start(e *endpoint, p *port) (actor.PID, error) {
 	name := flow.EndpointName([2]uint64{h.secrets.Uint64(), h.secrets.Uint64()})
 	h.mu.Unlock()
 	e.systemState = h
-	pid, err := h.sys.Internal().Spawn(name, func() actor.Actor { return e }, actor.Supervise{MaxRestarts: -1})
+	pid, err := access.Spawner(h.sys).Spawn(name, func() actor.Actor { return e }, actor.Supervise{MaxRestarts: -1})
 	if err != nil {
 		return pid, fmt.Errorf("%w: %w", ErrInterrupted, err)
 	}

@@ -8,8 +8,7 @@
 //   - A system from [New] is stopped at the end of its test. If the system can't stop, the test
 //     fails.
 //   - In such a system every message is either handled or becomes a dead letter with
-//     a reason, see [MessageChecker], and the hooks of every actor are called in
-//     order, see [LifecycleChecker].
+//     a reason, and the hooks of every actor are called in order.
 //   - A [Harness] runs the real actor, and only when the test asks for it.
 //   - A [Probe] sees every message that it is sent, in order. An expectation that fails reports
 //     what arrived instead.
@@ -31,10 +30,10 @@ package testkit
 // # Design
 //
 // The package tests the real runtime instead of a mock of it. Its checks are attached to an
-// ordinary actor system through actor.Observer, which reports each spawn, each send and each
-// activity of an actor. Start combines the observers that Config selects. The checkers are called
-// from the goroutines of many actors, so each has its own mutex. They collect violations during the
-// test, and the test's cleanup function reports them.
+// ordinary actor system through access.Observer, which reports each spawn, each send and each
+// activity of an actor. Start combines the observers that Config selects. The checkers, in
+// internal/testing/runtimecheck, collect violations during the test, and the test's cleanup function
+// reports them.
 //
 // A Harness also replaces the system's clock and executor. Its executor, stepper, runs one task at
 // a time while the test waits, which is why Harness and Inbox need no locks. The harness converts

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // Harness runs one actor in isolation, step by step and in virtual time, and returns what the actor
@@ -59,10 +60,8 @@ func newHarness(t testing.TB, spawn func(*actor.System) (actor.PID, error)) *Har
 		t.Fatalf(format, args...)
 	}}
 	log := zerolog.New(zerolog.MultiLevelWriter(harnessLog{h}, zerolog.ConsoleWriter{Out: testWriter{t}, NoColor: true}))
-	sys, err := actor.NewSystem("test", actor.Config{
-		TurnMax: 1, Clock: h.clock, Executor: h.exec, Seed: 1, UID: 1, Logger: &log,
-		Observer: &actor.Observer{Spawn: h.spawned, Send: h.sent, Activity: h.acted},
-	})
+	cfg := actor.Config{TurnMax: 1, Clock: h.clock, Executor: h.exec, Seed: 1, UID: 1, Logger: &log}
+	sys, err := actor.NewSystem("test", access.Observe(cfg, &access.Observer{Spawn: h.spawned, Send: h.sent, Activity: h.acted}))
 	if err != nil {
 		t.Fatalf("start system: %v", err)
 	}
@@ -209,7 +208,7 @@ func (h *Harness) spawned(parent, child actor.PID, s actor.Supervise, factory fu
 	return i.actor
 }
 
-func (h *Harness) sent(m actor.Sending) (any, error) {
+func (h *Harness) sent(m access.Sending) (any, error) {
 	if h.exec.acting() {
 		switch {
 		case m.Answer:
@@ -227,12 +226,12 @@ func (h *Harness) sent(m actor.Sending) (any, error) {
 
 // acted is the observer's Activity callback. It records the actor's effects other than spawning,
 // sending and logging.
-func (h *Harness) acted(a actor.Activity) {
-	if a.Kind == actor.ActivityMisused {
+func (h *Harness) acted(a access.Activity) {
+	if a.Kind == handle.ActivityMisused {
 		h.t.Errorf("%v", a.Err)
 		return
 	}
-	if a.Kind == actor.ActivityPublished && h.exec.acting() {
+	if a.Kind == handle.ActivityPublished && h.exec.acting() {
 		switch ev := a.Message.(type) {
 		case actor.DeadLetter:
 			h.note(Dropped{Message: ev.Message, Reason: ev.Reason})
@@ -245,29 +244,29 @@ func (h *Harness) acted(a actor.Activity) {
 		return
 	}
 	switch a.Kind {
-	case actor.ActivityHandled:
+	case handle.ActivityHandled:
 		h.sender = a.Other
-	case actor.ActivityStashed:
+	case handle.ActivityStashed:
 		h.note(Stashed{a.Message})
-	case actor.ActivityUnhandled:
+	case handle.ActivityUnhandled:
 		h.note(Unhandled{a.Message})
-	case actor.ActivityWatched:
+	case handle.ActivityWatched:
 		h.note(Watched{Who: a.Other, With: a.Message})
-	case actor.ActivityUnwatched:
+	case handle.ActivityUnwatched:
 		h.note(Unwatched{a.Other})
-	case actor.ActivityTimerSet:
+	case handle.ActivityTimerSet:
 		h.note(TimerScheduled{Schedule: a.Schedule, Message: a.Message})
-	case actor.ActivityTimerCancelled:
+	case handle.ActivityTimerCancelled:
 		h.note(TimerCancelled{Key: a.Schedule.Key, Message: a.Message})
-	case actor.ActivityReceiveTimeout:
+	case handle.ActivityReceiveTimeout:
 		h.note(ReceiveTimeoutSet{a.After})
-	case actor.ActivityStop:
+	case handle.ActivityStop:
 		h.note(StopRequested{a.Other})
-	case actor.ActivityFailed:
+	case handle.ActivityFailed:
 		h.note(Failed{a.Err})
-	case actor.ActivityAdapted:
+	case handle.ActivityAdapted:
 		h.note(AdapterCreated{a.Other})
-	case actor.ActivityWork:
+	case handle.ActivityWork:
 		h.note(AsyncStarted{})
 	}
 }

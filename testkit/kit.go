@@ -14,13 +14,15 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/ops/logging"
+	"github.com/troupe-go/troupe/internal/testing/runtimecheck"
 )
 
 // Config configures [Start]. With the zero value, Start is equivalent to [New].
 type Config struct {
 	// System configures the actor system. If its Logger is nil, the system writes to the test's
-	// log. Its Observer, if set, is called in addition to the test kit's own checkers.
+	// log.
 	System actor.Config
 	// RoundTrip encodes and decodes every message before it is delivered, so that a single-node
 	// test finds messages that can't be sent to another node. Such a message fails the test, and is
@@ -37,15 +39,15 @@ type Config struct {
 	// the system is stopped. It also finds every use of a Context on another goroutine; without
 	// Strict, a use while the actor runs may go unnoticed.
 	Strict bool
-	// Unchecked turns off the [MessageChecker], the [LifecycleChecker], and the checks that an
-	// actor.Context is used only during its turn and that Decide leaves a durable state unchanged.
+	// Unchecked turns off the checks that no message is lost, that hooks are called in order, that
+	// an actor.Context is used only during its turn, and that Decide leaves a durable state unchanged.
 	// Benchmarks always run without these checks.
 	Unchecked bool
 }
 
-// New starts an actor system that logs to the test and stops when the test ends. A
-// [MessageChecker] and a [LifecycleChecker] watch it. It uses the first cfg, if there is
-// one; [Start] has more options.
+// New starts an actor system that logs to the test and stops when the test ends. The test fails
+// if the system loses a message, or calls an actor's hooks out of order. New uses the first cfg, if
+// there is one; [Start] has more options.
 func New(t testing.TB, cfg ...actor.Config) *actor.System {
 	t.Helper()
 	var c Config
@@ -59,25 +61,25 @@ func New(t testing.TB, cfg ...actor.Config) *actor.System {
 func Start(t testing.TB, cfg Config) *actor.System {
 	t.Helper()
 	k := &kit{t: t}
-	observers := []*actor.Observer{cfg.System.Observer}
+	var observers []*access.Observer
 	_, benchmark := t.(*testing.B)
 	if !cfg.Unchecked && !benchmark {
-		k.messages, k.life = &MessageChecker{}, &LifecycleChecker{}
+		k.messages, k.life = &runtimecheck.MessageChecker{}, &runtimecheck.LifecycleChecker{}
 		observers = append(observers, k.messages.Observer(), k.life.Observer())
 	}
 	if cfg.Strict {
-		observers = append(observers, &actor.Observer{Activity: k.strict, CheckContext: true})
+		observers = append(observers, &access.Observer{Activity: k.strict, CheckContext: true})
 	}
 	if cfg.Strict || k.messages != nil {
-		observers = append(observers, &actor.Observer{Activity: k.noteMisuse})
+		observers = append(observers, &access.Observer{Activity: k.noteMisuse})
 	}
 	if cfg.RoundTrip {
-		observers = append(observers, &actor.Observer{Send: newRoundTrip(t, k.sys.Load, cfg.Local).send})
+		observers = append(observers, &access.Observer{Send: newRoundTrip(t, k.sys.Load, cfg.Local).send})
 	}
 	if cfg.CheckRegistrations {
-		observers = append(observers, &actor.Observer{Unsendable: newRoundTrip(t, k.sys.Load, cfg.Local).unsendable})
+		observers = append(observers, &access.Observer{Unsendable: newRoundTrip(t, k.sys.Load, cfg.Local).unsendable})
 	}
-	cfg.System.Observer = CombineObservers(observers...)
+	cfg.System = access.Observe(cfg.System, observers...)
 	if cfg.System.Logger == nil {
 		l := Logger(t)
 		cfg.System.Logger = &l
@@ -98,8 +100,8 @@ func Start(t testing.TB, cfg Config) *actor.System {
 type kit struct {
 	t        testing.TB
 	sys      atomic.Pointer[actor.System]
-	messages *MessageChecker
-	life     *LifecycleChecker
+	messages *runtimecheck.MessageChecker
+	life     *runtimecheck.LifecycleChecker
 
 	mu       sync.Mutex
 	stopping bool
@@ -108,8 +110,8 @@ type kit struct {
 }
 
 // noteMisuse records the use of a Context outside of its turn.
-func (k *kit) noteMisuse(a actor.Activity) {
-	if a.Kind == actor.ActivityMisused {
+func (k *kit) noteMisuse(a access.Activity) {
+	if a.Kind == handle.ActivityMisused {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if text := a.Err.Error(); !slices.Contains(k.misuses, text) {
@@ -120,7 +122,7 @@ func (k *kit) noteMisuse(a actor.Activity) {
 
 // strict records dead letters and unhandled messages, which fail the test if [Config.Strict] is
 // set. It ignores those that occur during shutdown.
-func (k *kit) strict(a actor.Activity) {
+func (k *kit) strict(a access.Activity) {
 	var what string
 	switch ev := a.Message.(type) {
 	case actor.DeadLetter:
@@ -128,7 +130,7 @@ func (k *kit) strict(a actor.Activity) {
 	case actor.Unhandled:
 		what = "unhandled " + show(ev.Message) + " by " + ev.To.String()
 	}
-	if a.Kind != actor.ActivityPublished || what == "" {
+	if a.Kind != handle.ActivityPublished || what == "" {
 		return
 	}
 	k.mu.Lock()

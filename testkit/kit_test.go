@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -148,62 +149,27 @@ func TestMessagesLeftAtTheEndAreNotLost(t *testing.T) {
 	require.Empty(t, w.end())
 }
 
-// TestMessageChecker feeds the checker with counts that a correct runtime never produces.
-func TestMessageChecker(t *testing.T) {
-	sys := testkit.New(t)
-	for title, c := range map[string]struct {
-		sent, stashed, handled, dropped int
-		reason                          actor.DropReason
-		wrong                           string
-	}{
-		"all handled":            {sent: 2, handled: 2},
-		"one stashed, and again": {sent: 1, stashed: 1, handled: 2},
-		"one is lost":            {sent: 2, handled: 1, wrong: "2 sent and 0 stashed, but 1 handled and 0 dead letters"},
-		"one is handled twice":   {sent: 1, handled: 2, wrong: "1 sent and 0 stashed, but 2 handled and 0 dead letters"},
-		"a stashed one is lost":  {sent: 1, stashed: 1, handled: 1, wrong: "1 sent and 1 stashed"},
-		"an uncounted drop":      {sent: 1, dropped: 1, reason: actor.DropTooLarge, wrong: "1 dead letters (too large), of which the system counted 0"},
-		"a drop without a send":  {dropped: 1, reason: actor.DropTooLarge, wrong: "0 sent and 0 stashed, but 0 handled and 1 dead letters"},
-	} {
-		t.Run(title, func(t *testing.T) {
-			l := &testkit.MessageChecker{}
-			o := l.Observer()
-			pid := testkit.NewProbe(t, sys).PID()
-			for range c.sent {
-				_, err := o.Send(actor.Sending{To: pid, Message: "m"})
-				require.NoError(t, err)
-			}
-			for kind, n := range map[actor.ActivityKind]int{actor.ActivityStashed: c.stashed, actor.ActivityHandled: c.handled, actor.ActivityDropped: c.dropped} {
-				for range n {
-					o.Activity(actor.Activity{Kind: kind, Actor: pid, Reason: c.reason})
-				}
-			}
-			wrong := strings.Join(l.Violations(sys), "\n")
-			if c.wrong == "" {
-				require.Empty(t, wrong)
-			} else {
-				require.Contains(t, wrong, c.wrong)
-			}
-		})
-	}
-}
-
 func TestCombinedObserversRunInOrderAndReturnASendError(t *testing.T) {
-	require.Nil(t, testkit.CombineObservers(nil, nil))
+	combine := func(observers ...*access.Observer) *access.Observer {
+		cfg := access.Observe(access.Observe(actor.Config{}, observers[0]), observers[1:]...)
+		return access.Direct.ObserverOf(&cfg)
+	}
+	require.Nil(t, combine(nil, nil))
 	var acts []string
-	note := func(name string) *actor.Observer {
-		return &actor.Observer{
-			Activity: func(actor.Activity) { acts = append(acts, name) },
-			Send:     func(s actor.Sending) (any, error) { return s.Message.(string) + name, nil },
+	note := func(name string) *access.Observer {
+		return &access.Observer{
+			Activity: func(access.Activity) { acts = append(acts, name) },
+			Send:     func(s access.Sending) (any, error) { return s.Message.(string) + name, nil },
 		}
 	}
-	refuses := &actor.Observer{Send: func(actor.Sending) (any, error) { return nil, errors.New("no") }}
-	o := testkit.CombineObservers(note("a"), nil, note("b"), &actor.Observer{})
-	o.Activity(actor.Activity{})
+	refuses := &access.Observer{Send: func(access.Sending) (any, error) { return nil, errors.New("no") }}
+	o := combine(note("a"), nil, note("b"), &access.Observer{})
+	o.Activity(access.Activity{})
 	require.Equal(t, []string{"a", "b"}, acts)
-	msg, err := o.Send(actor.Sending{Message: "m"})
+	msg, err := o.Send(access.Sending{Message: "m"})
 	require.NoError(t, err)
 	require.Equal(t, "mab", msg)
-	_, err = testkit.CombineObservers(refuses, note("c")).Send(actor.Sending{Message: "m"})
+	_, err = combine(refuses, note("c")).Send(access.Sending{Message: "m"})
 	require.Error(t, err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 )
 
@@ -28,7 +29,7 @@ func newRoundTrip(t testing.TB, sys func() *actor.System, local []any) *roundTri
 	return r
 }
 
-func (r *roundTrip) send(s actor.Sending) (any, error) {
+func (r *roundTrip) send(s access.Sending) (any, error) {
 	sys, typ := r.sys(), reflect.TypeOf(s.Message)
 	if sys == nil || typ == nil || r.local[typ] {
 		return s.Message, nil

@@ -120,7 +120,7 @@ func (g *Gateway) start() (err error) {
 			return err
 		}
 	}
-	a, err := g.sys.Internal().Spawn(announcerName(g.cfg.Advertise), func() actor.Actor { return &announcer{g} })
+	a, err := access.Spawner(g.sys).Spawn(announcerName(g.cfg.Advertise), func() actor.Actor { return &announcer{g} })
 	if err != nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 func Service[M any](key receptionist.ServiceKey[M]) Target {
 	return Target{core.Target{Kind: core.Service, Name: string(key)}, func(sys *actor.System) (route, error) {
 		p := newProviders[M](sys)
-		helper, err := sys.Internal().Spawn("", func() actor.Actor { return &listener[M]{key, p} })
+		helper, err := access.Spawner(sys).Spawn("", func() actor.Actor { return &listener[M]{key, p} })
 		return route{destination: p, find: p.find, helper: helper}, err
 	}}
 }
@@ -201,7 +201,7 @@ func (d toRef[M]) send(m envelope) error {
 	if !m.mayBlock {
 		return d.ref.PID().TellFrom(m.carried.On(msg), m.from)
 	}
-	retry, err := actor.TellOrRetry(d.ref.PID(), m.carried.On(msg), m.from, false)
+	retry, err := access.Direct.TellOrRetry(d.ref.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
 		return backpressureError{retry}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // watcher is an actor that watches another actor in the cluster on behalf of a client.
@@ -26,7 +27,7 @@ func (s *watcher) PreStart(ctx *actor.Context) error {
 // last messages.
 func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
-		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
+		access.Direct.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			afterFlush(s.session.replyTunnels(), func() { done(struct{}{}, nil) })
 		}, func(struct{}, error) {
 			s.session.watchEnded(s.number)
@@ -71,7 +72,7 @@ func (s *session) spawnWatcher(number uint64, ref actor.PID) error {
 	if len(s.watchers) >= maxActors {
 		return errMany
 	}
-	pid, err := s.gateway.sys.Internal().Spawn("", func() actor.Actor { return &watcher{s, number, ref} })
+	pid, err := access.Spawner(s.gateway.sys).Spawn("", func() actor.Actor { return &watcher{s, number, ref} })
 	if err == nil {
 		s.watchers[number] = pid
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/internal/ops/platform"
@@ -90,7 +91,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Bootstrap, error) {
 		listener, b.addr = l, l.Addr().String()
 	}
 	var err error
-	b.discoverer, err = cl.System().Internal().Spawn(actorName, func() actor.Actor { return newDiscoverer(b) })
+	b.discoverer, err = access.Spawner(cl.System()).Spawn(actorName, func() actor.Actor { return newDiscoverer(b) })
 	if listener == nil || err != nil {
 		if listener != nil {
 			_ = listener.Close()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
@@ -41,7 +42,7 @@ func (e *Etcd) register(sys *actor.System, contactPoint string) error {
 	if err != nil {
 		return err
 	}
-	pid, err := sys.Internal().Spawn("", func() actor.Actor {
+	pid, err := access.Spawner(sys).Spawn("", func() actor.Actor {
 		return &registration{etcd: client, key: e.Prefix + contactPoint, value: contactPoint, ttl: cmp.Or(e.ttl, registeredFor)}
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
@@ -77,7 +78,7 @@ func (m *machine) text(path string) string {
 
 // runQueue returns the number of waiting actors per goroutine of the default dispatcher. It ignores
 // dedicated dispatchers, because they are often saturated on purpose.
-func runQueue(dispatchers []actor.DispatcherStats) float64 {
+func runQueue(dispatchers []handle.DispatcherStats) float64 {
 	for _, d := range dispatchers {
 		if d.Name == "default" {
 			return float64(d.Waiting) / float64(d.Goroutines)

@@ -8,7 +8,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // Metrics tracks the load of the nodes of a cluster. Create it with [Start]. All methods are safe
@@ -19,8 +21,8 @@ type Metrics struct {
 	collector actor.PID
 	loads     atomic.Pointer[[]NodeLoad]
 	// dispatchers returns the statistics from which the run queue length is computed. It is
-	// actor.System.Dispatchers, unless a test replaces it.
-	dispatchers func() []actor.DispatcherStats
+	// handle.Stats.Dispatchers, unless a test replaces it.
+	dispatchers func() []handle.DispatcherStats
 }
 
 // Changed is the message that subscribers receive when the loads have changed; see
@@ -51,11 +53,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	if cfg.Sample == nil {
 		cfg.Sample = machineOf(sys).sample
 	}
-	m := &Metrics{cl: cl, cfg: cfg, dispatchers: sys.Dispatchers}
+	m := &Metrics{cl: cl, cfg: cfg, dispatchers: access.System(sys).Stats.Dispatchers}
 	m.loads.Store(&[]NodeLoad{})
 	c := newCollector(m) // created outside the factory, so its state survives restarts
 	var err error
-	if m.collector, err = sys.Internal().Spawn(collectorName, func() actor.Actor { return c }); err != nil {
+	if m.collector, err = access.Spawner(sys).Spawn(collectorName, func() actor.Actor { return c }); err != nil {
 		return nil, err
 	}
 	return m, component.Put(sys, collectorName, m)

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/router"
@@ -201,8 +202,8 @@ func TestLateChecksCountTowardsTheDelay(t *testing.T) {
 func TestQueueIsTheDefaultDispatchersWaitingActorsPerGoroutine(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b := open(t, w, "a:1").start(t, Config{}), open(t, w, "b:1").start(t, Config{})
-		a.metrics.dispatchers = func() []actor.DispatcherStats {
-			return []actor.DispatcherStats{{Name: "dedicated/files", Goroutines: 1, Waiting: 90}, {Name: "default", Goroutines: 4, Waiting: 10}}
+		a.metrics.dispatchers = func() []handle.DispatcherStats {
+			return []handle.DispatcherStats{{Name: "dedicated/files", Goroutines: 1, Waiting: 90}, {Name: "default", Goroutines: 4, Waiting: 10}}
 		}
 		a.metrics.collector.Tell(delayCheckDue{time.Now()}) // forces a first check after the change above
 		w.Until("b knows a", 30*time.Second, func() bool { return b.knows() == "a:1 b:1" })

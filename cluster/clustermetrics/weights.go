@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -36,7 +37,7 @@ func (w weights) FollowWeights(publish func(weight func(routee actor.PID) float6
 	sys := w.m.cl.System()
 	// Don't restart the updater: a headroom function that has panicked would panic again.
 	once := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	pid, err := sys.Internal().Spawn("", func() actor.Actor { return &weightUpdater{w, publish} }, once)
+	pid, err := access.Spawner(sys).Spawn("", func() actor.Actor { return &weightUpdater{w, publish} }, once)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 )
@@ -223,7 +224,7 @@ func (s source) DelayCause() error {
 
 func (s source) spawn(publish func([]actor.PID)) (pid actor.PID, cancel func(), err error) {
 	sys := s.cluster.System()
-	pid, err = sys.Internal().Spawn("", func() actor.Actor { return s.actor(publish) })
+	pid, err = access.Spawner(sys).Spawn("", func() actor.Actor { return s.actor(publish) })
 	return pid, func() { sys.StopActor(pid) }, err
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -89,7 +90,7 @@ func (s *slot) retire(ctx *actor.Context) {
 		ctx.Stop(ctx.Self())
 		return
 	}
-	actor.AwaitCall(ctx, func(_ context.Context, done func(any, error)) {
+	access.Direct.AwaitCall(ctx, func(_ context.Context, done func(any, error)) {
 		flush := ctx.System().Promise(maxFlush, done)
 		s.flush = &flush
 		if err := s.routee.Offer(actor.Identify{}, flush); err != nil {

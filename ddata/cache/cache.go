@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -96,7 +97,7 @@ func start[V any](cl *cluster.Cluster, name string, cfg Config) (*Cache[V], erro
 		return nil, err
 	}
 	c := &Cache[V]{data: data, clock: cl.System().Clock(), decoded: values}
-	listener, err := cl.System().Internal().Spawn("cache-"+name, func() actor.Actor { return actor.Func(c.changed) })
+	listener, err := access.Spawner(cl.System()).Spawn("cache-"+name, func() actor.Actor { return actor.Func(c.changed) })
 	if err != nil {
 		return nil, err
 	}

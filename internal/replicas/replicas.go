@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
@@ -79,7 +80,7 @@ type Zone interface {
 
 // ZoneOf returns the zone to which pid leads, or nil if pid isn't a ref to an entity in another zone.
 func ZoneOf(pid actor.PID) Zone {
-	own, ok := actor.HandlerOf(pid).(interface{ Contract() ref.Ref })
+	own, ok := access.Direct.HandlerOf(pid).(interface{ Contract() ref.Ref })
 	if !ok {
 		return nil
 	}

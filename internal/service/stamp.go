@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/fencing"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/persistence"
@@ -51,7 +52,7 @@ func (st *Storage) Watch(cl *cluster.Cluster, fail func(error)) error {
 	}
 	cl.ReadyWhen("store", st.store.Err)
 	sys := cl.System()
-	pid, err := sys.Internal().Spawn("store-watcher", func() actor.Actor { return &storeWatcher{Storage: st, cluster: cl, fail: fail} })
+	pid, err := access.Spawner(sys).Spawn("store-watcher", func() actor.Actor { return &storeWatcher{Storage: st, cluster: cl, fail: fail} })
 	if err != nil {
 		return err
 	}

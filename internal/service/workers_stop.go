@@ -245,7 +245,7 @@ func (s *WorkersStop) awaitRouters() {
 	var done atomic.Int64 // the number of routers that are no longer waited for
 	arrivals := func() uint64 {
 		if i := int(done.Load()); i < len(routers) {
-			return actor.Arrivals(routers[i])
+			return access.Direct.Arrivals(routers[i])
 		}
 		return 0
 	}

@@ -192,7 +192,7 @@ func (d *Delivery) hasEnded() bool {
 // TellWhenFree sends msg as soon as the connection has free capacity, and then calls sent with the
 // error of the send. It doesn't block. The wait ends with an error if the connection stalls.
 func TellWhenFree(sys *actor.System, to actor.PID, msg any, from actor.PID, sent func(error)) {
-	retry, err := actor.TellOrRetry(to, msg, from, true)
+	retry, err := access.Direct.TellOrRetry(to, msg, from, true)
 	if retry == nil {
 		sent(err)
 		return

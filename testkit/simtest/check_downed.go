@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Downed is a [Checker] for processes that are downed while they are still running:
+// downedChecker is a [Checker] for processes that are downed while they are still running:
 //
 //	SB-5  a process that others have declared dead learns that it is no longer a
 //	      member before the removal margin has passed, after which the others
@@ -25,7 +25,7 @@ import (
 //   - The declaring process is no longer a running member, and so starts no replacements.
 //
 // Both checks are active in every world that has a [Clustered] node; see [World.Members].
-type Downed struct {
+type downedChecker struct {
 	w     *World
 	known map[downDeclaration]bool
 	// due lists the processes that were downed while running, and still have time to learn of it
@@ -36,7 +36,6 @@ type Downed struct {
 	// it from the cluster.
 	expired  []downDeadline
 	replaced map[*process]replacement
-	declared int
 	err      error
 }
 
@@ -53,22 +52,17 @@ type downDeadline struct {
 	from, until time.Duration
 }
 
-func newDowned(w *World) *Downed {
-	return &Downed{w: w, known: map[downDeclaration]bool{}, replaced: map[*process]replacement{}}
+func newDownedChecker(w *World) *downedChecker {
+	return &downedChecker{w: w, known: map[downDeclaration]bool{}, replaced: map[*process]replacement{}}
 }
 
 // Name implements Checker.
-func (d *Downed) Name() string { return "SB" }
-
-// Declared returns how many times one process has declared another dead while that other process
-// was still running. Each pair of processes counts once, and only if the downed process had been
-// Up.
-func (d *Downed) Declared() int { return d.declared }
+func (d *downedChecker) Name() string { return "SB" }
 
 // saw records the members that p regards as dead in its new view v: those that are Down, and those
 // that were removed without p having seen them Exiting or Down. before holds each member's last
 // status in the earlier views of p.
-func (d *Downed) saw(p *process, before map[membership.Node]membership.Status, v membership.View) {
+func (d *downedChecker) saw(p *process, before map[membership.Node]membership.Status, v membership.View) {
 	for _, m := range v.Members() {
 		if m.Status == membership.Down {
 			d.declare(p, m.Node)
@@ -81,14 +75,13 @@ func (d *Downed) saw(p *process, before map[membership.Node]membership.Status, v
 	}
 }
 
-func (d *Downed) declare(p *process, n membership.Node) {
+func (d *downedChecker) declare(p *process, n membership.Node) {
 	v := downDeclaration{p, n}
 	victim := d.w.processOf(n)
 	if d.known[v] || victim == p || !d.w.Members().wasUp(victim) {
 		return
 	}
 	d.known[v] = true
-	d.declared++
 	margin := marginDefault
 	if p.cluster != nil {
 		margin, d.err = p.cluster.RemovalMargin(0)
@@ -107,7 +100,7 @@ func (w *World) processOf(n membership.Node) *process {
 }
 
 // Check implements Checker.
-func (d *Downed) Check(w *World) error {
+func (d *downedChecker) Check(w *World) error {
 	if len(d.due)+len(d.expired) == 0 {
 		return d.err
 	}
@@ -136,7 +129,7 @@ func overdue(queue *[]downDeadline, now time.Duration) iter.Seq[downDeadline] {
 // s, and sets d.err if the downed node, s.dead, still considers itself a member. It returns false
 // if the check must be repeated later, because s.by, the process that downed the node, hasn't
 // removed it from its view yet.
-func (d *Downed) judge(s downDeadline) bool {
+func (d *downedChecker) judge(s downDeadline) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
 	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.missedByPause(s.by, s.from) {
 		return true

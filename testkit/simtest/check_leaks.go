@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -44,7 +45,7 @@ func (n *Node) Resources() Resources {
 	p := n.running()
 	h := Resources{Blocked: len(p.suspended)}
 	if p.sys != nil {
-		h.Names = p.sys.TempNames()
+		h.Names = access.System(p.sys).Stats.TempNames()
 		for range p.sys.Tree() {
 			h.Actors++
 		}

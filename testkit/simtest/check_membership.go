@@ -29,7 +29,7 @@ import (
 //	      answer through the database; an Exiting member that has handed over all its
 //	      work doesn't count
 //
-// Pass every view of every node to [Membership.Saw].
+// [World.Members] returns the checker, which receives every view of every [Clustered] node.
 type Membership struct {
 	views    map[*process]*viewHistory
 	clusters map[int64]bool
@@ -37,7 +37,7 @@ type Membership struct {
 	ages     map[lifetime]uint64
 	last     membership.View // the latest view of any process
 	count    int             // number of views checked so far, used for sampling
-	downed   *Downed         // checker of downed processes; set only by World.Members
+	downed   *downedChecker  // checker of downed processes; set only by World.Members
 	// onStatus, if set, is called when a process that is already a member sees a new member, or a
 	// member's new status.
 	onStatus func(membership.Member)
@@ -71,8 +71,8 @@ type viewHistory struct {
 	ended time.Duration
 }
 
-// NewMembership returns an empty [Membership] checker. Add it to the world with [World.Watch].
-func NewMembership() *Membership {
+// newMembership returns an empty [Membership] checker.
+func newMembership() *Membership {
 	return &Membership{
 		views:    map[*process]*viewHistory{},
 		clusters: map[int64]bool{},
@@ -87,8 +87,8 @@ func (m *Membership) Name() string { return "MB" }
 // Check implements Checker.
 func (m *Membership) Check(*World) error { return m.err }
 
-// Saw records and checks v, a new view of the current process of n.
-func (m *Membership) Saw(n *Node, v membership.View) {
+// saw records and checks v, a new view of the current process of n.
+func (m *Membership) saw(n *Node, v membership.View) {
 	if m.err != nil || v.State.IsZero() {
 		return
 	}

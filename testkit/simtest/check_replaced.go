@@ -11,7 +11,7 @@ import (
 )
 
 // replacement records that the cluster has replaced a process while it was paused. It serves the
-// invariant SB-7; see [Downed].
+// invariant SB-7; see [downedChecker].
 type replacement struct {
 	by    *process          // the process that had downed and removed the paused one
 	at    time.Duration     // when the removal margin had passed too
@@ -19,7 +19,7 @@ type replacement struct {
 }
 
 // watchOwners checks SB-7 whenever an entity or singleton of p is about to run.
-func (d *Downed) watchOwners(p *process) {
+func (d *downedChecker) watchOwners(p *process) {
 	access.System(p.sys).Pauses.Observe(func(owner fmt.Stringer) {
 		if r, replaced := d.replaced[p]; replaced && d.err == nil && !r.isContestedBy(p) {
 			d.err = violation([]string{owner.String()}, "SB-7: %v runs on %s after a pause, although %s had removed that node and replaced it by %v",
@@ -30,7 +30,7 @@ func (d *Downed) watchOwners(p *process) {
 
 // noteReplaced is called when s.by has removed the paused process victim, and the removal margin has
 // passed. It ignores a pause that is shorter than that margin, which is no reason for the removal.
-func (d *Downed) noteReplaced(victim *process, s downDeadline) {
+func (d *downedChecker) noteReplaced(victim *process, s downDeadline) {
 	_, known := d.replaced[victim]
 	if known || victim.cluster == nil || d.w.Elapsed()-victim.pausedAt < s.until-s.from {
 		return

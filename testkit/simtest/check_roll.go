@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
@@ -130,7 +131,7 @@ func (m *Membership) followRoll(p *process) error {
 			m.err = m.checkForming(p, cl.State())
 		}
 	})
-	pid, err := p.sys.Internal().Spawn("simtest-stamp", func() actor.Actor {
+	pid, err := access.Spawner(p.sys).Spawn("simtest-stamp", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			if cl.Ended().IsOpen() || p.sys.Stopping() {
 				return

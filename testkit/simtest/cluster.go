@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
@@ -122,8 +123,8 @@ func (n *Node) Cluster() *cluster.Cluster {
 // creates it and adds it to the world.
 func (w *World) Members() *Membership {
 	if w.members == nil {
-		w.members = NewMembership()
-		w.members.downed = newDowned(w)
+		w.members = newMembership()
+		w.members.downed = newDownedChecker(w)
 		w.Watch(w.members)
 		w.Watch(w.members.downed)
 		w.Watch(audited{})
@@ -134,10 +135,10 @@ func (w *World) Members() *Membership {
 // follow subscribes to cl, and passes each new view of n to the checker.
 func (m *Membership) follow(n *Node, cl *cluster.Cluster) error {
 	cl.Ended().Notify(func() { m.ended(n) })
-	pid, err := n.System().Internal().Spawn("simtest-observer", func() actor.Actor {
+	pid, err := access.Spawner(n.System()).Spawn("simtest-observer", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			if c, ok := ctx.Message().(cluster.Change); ok {
-				m.Saw(n, c.View)
+				m.saw(n, c.View)
 			}
 		})
 	})

@@ -263,7 +263,7 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 	require.True(t, reachable(membership.Up, membership.Exiting))
 	require.False(t, reachable(states["leaving"], states["up"]))
 	require.False(t, reachable(states["down"], membership.Exiting))
-	m := NewMembership()
+	m := newMembership()
 	w := &viewHistory{latest: map[membership.Node]membership.Status{one: membership.Down}, gone: map[membership.Node]bool{}}
 	view := membership.ViewOf(membership.State{Created: 5}, two)
 	require.NoError(t, m.statuses(w, view))
@@ -306,10 +306,10 @@ func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
 				}
 				return membership.ViewOf(membership.Assemble(5, members), membership.Node{Addr: self.Addr(), UID: self.UID()})
 			}
-			w.Members().Saw(a, view(a, membership.Up))
-			w.Members().Saw(b, view(b, membership.Up))
-			w.Members().Saw(a, view(a, membership.Down))
-			w.after(removedAfter, kindNote, "removal", 0, func() { w.Members().Saw(a, view(a, membership.Removed)) })
+			w.Members().saw(a, view(a, membership.Up))
+			w.Members().saw(b, view(b, membership.Up))
+			w.Members().saw(a, view(a, membership.Down))
+			w.after(removedAfter, kindNote, "removal", 0, func() { w.Members().saw(a, view(a, membership.Removed)) })
 			w.Run(knowsAfter / 2)
 			a.Go(func() {})
 			w.Run(knowsAfter / 2)

@@ -163,10 +163,10 @@ func (n *Node) Slog() *slog.Logger { return logging.NewSlog(logging.ZerologSink{
 func (n *Node) Config() actor.Config {
 	p := n.running()
 	log := n.Logger()
-	return actor.Config{
+	return access.Observe(actor.Config{
 		Clock: clock{p}, Executor: p, Seed: p.rand("system").Uint64() | 1, UID: p.uid, Logger: &log,
-		Memory: memory{p}, Observer: n.observer(p),
-	}
+		Memory: memory{p},
+	}, n.observer(p))
 }
 
 // System returns the actor system of the node's current process. The first call makes it,

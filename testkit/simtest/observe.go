@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 )
 
@@ -21,7 +22,7 @@ var frequent = []string{"cluster.heartbeat", "cluster.confirm", "cluster.beatDue
 // delivers adds the message s, which is about to be delivered in p, to the failure report's
 // timeline. It omits Troupe's internal messages that don't mention the subject of the failure or,
 // if there is no subject, routine ones such as heartbeats.
-func (p *process) delivers(s actor.Sending) {
+func (p *process) delivers(s access.Sending) {
 	typ := reflect.TypeOf(s.Message)
 	for typ != nil && typ.Kind() == reflect.Pointer && typ.Name() == "" { // a named pointer type may point to itself
 		typ = typ.Elem()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // minStale is the shortest delay of a repeated message.
@@ -30,10 +31,10 @@ type repeater struct {
 	telling bool // set while delivering a duplicate, to avoid duplicating it
 }
 
-// observer returns the actor.Observer for p, which duplicates or delays protocol messages if
+// observer returns the access.Observer for p, which duplicates or delays protocol messages if
 // [Swarm.Stale] is set, and records messages and entity starts if the run is for a failure report.
 // It returns nil if neither applies.
-func (n *Node) observer(p *process) *actor.Observer {
+func (n *Node) observer(p *process) *access.Observer {
 	w := n.w
 	if w.swarm.Stale <= 0 && !w.chronicle.detailed {
 		return nil
@@ -41,7 +42,7 @@ func (n *Node) observer(p *process) *actor.Observer {
 	// A detailed replay must have the same faults as a run without an observer.
 	r := &repeater{p: p, rng: p.rand("stale"), known: map[reflect.Type]bool{}, enabled: w.swarm.Stale > 0}
 	w.mayRepeat = w.mayRepeat || r.enabled
-	o := &actor.Observer{Send: func(s actor.Sending) (any, error) {
+	o := &access.Observer{Send: func(s access.Sending) (any, error) {
 		if w.chronicle.detailed {
 			p.delivers(s)
 		}
@@ -58,7 +59,7 @@ func (n *Node) observer(p *process) *actor.Observer {
 
 // repeat randomly schedules a late copy of a protocol message. It returns errLate if the copy
 // replaces the original delivery, and nil if the original is to be delivered.
-func (r *repeater) repeat(s actor.Sending) error {
+func (r *repeater) repeat(s access.Sending) error {
 	w := r.p.w
 	chance := w.swarm.Stale
 	if !r.enabled || chance <= 0 || r.telling || s.Answer || !r.protocol(s.Message) {
@@ -77,7 +78,7 @@ func (r *repeater) repeat(s actor.Sending) error {
 // later schedules the delivery of s after a random delay. If the receiving process dies first, the
 // message is dropped, because real remoting never delivers it to a new process at the same address
 // either.
-func (r *repeater) later(s actor.Sending) {
+func (r *repeater) later(s access.Sending) {
 	w := r.p.w
 	after := logUniform(r.rng, minStale, max(w.swarm.StaleMax, 2*minStale))
 	w.push(event{kind: kindNet, proc: r.p, label: "stale " + reflect.TypeOf(s.Message).Name(), call: func() {

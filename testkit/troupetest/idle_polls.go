@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 const (
@@ -29,9 +31,9 @@ func newPollDelayer() *pollDelayer {
 	return &pollDelayer{active: time.Now(), postponed: map[*postponedTick]bool{}}
 }
 
-func (d *pollDelayer) observer() *actor.Observer {
-	return &actor.Observer{Tick: d.postpone, Activity: func(a actor.Activity) {
-		if a.Kind == actor.ActivityFailed || a.Kind == actor.ActivityHandled && classifyMessage(a.Message) == work {
+func (d *pollDelayer) observer() *access.Observer {
+	return &access.Observer{Tick: d.postpone, Activity: func(a access.Activity) {
+		if a.Kind == handle.ActivityFailed || a.Kind == handle.ActivityHandled && classifyMessage(a.Message) == work {
 			d.wake()
 		}
 	}}

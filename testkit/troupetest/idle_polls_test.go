@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -55,11 +57,11 @@ func startWatched(t *testing.T, placement sharding.Config[command]) *watchedNode
 	t.Cleanup(func() { require.Empty(t, n.warnings.String()) })
 	cfg := troupetest.Config{SkipIdlePolls: true}
 	cfg.Settings.System.Logger = slog.New(slog.NewTextHandler(n, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	cfg.Settings.System.Observer = &actor.Observer{Activity: func(a actor.Activity) {
-		if a.Kind == actor.ActivityHandled {
+	cfg.Settings.System = access.Observe(cfg.Settings.System, &access.Observer{Activity: func(a access.Activity) {
+		if a.Kind == handle.ActivityHandled {
 			n.handled.Add(1)
 		}
-	}}
+	}})
 	n.Node = troupetest.Start(t, setupOf(n.notify, placement), cfg)
 	return n
 }

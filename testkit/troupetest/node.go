@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/persistence"
@@ -111,7 +112,7 @@ func (n *Node) start() {
 		s.System.Logger = testkit.Logger(t).Level(zerolog.InfoLevel)
 	}
 	if n.cfg.SkipIdlePolls && s.System.Clock == nil {
-		s.System.Observer = testkit.CombineObservers(s.System.Observer, newPollDelayer().observer())
+		s.System = access.Observe(s.System, newPollDelayer().observer())
 	}
 	sys := testkit.Start(t, testkit.Config{System: s.System, CheckRegistrations: true, Local: n.cfg.Local})
 	c := &s.Cluster

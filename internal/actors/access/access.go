@@ -15,6 +15,18 @@ func System(sys *actor.System) *SystemHandle {
 	return h
 }
 
+// Direct has the operations that run for each message or that need the types of package actor, and
+// Port has those through which remoting delivers to a system. Their methods cost no more than a
+// function call, and are documented in package actor, on the types direct and port.
+var Direct, Port = (*actor.System)(nil).Internal(handle.Key{})
+
+// Link is the interface through which a system sends to an actor on another node.
+type Link = handle.Link[actor.PID, actor.Latch]
+
+// Spawner returns a spawner for actors below /system. Troupe's components use it for their own
+// actors, which stop after those below /user.
+func Spawner(sys *actor.System) actor.Spawner { return Direct.Spawner(sys) }
+
 // TurnHandle exposes the internal operations that are available during an actor's turn.
 type TurnHandle = handle.Turn[actor.PID]
 

@@ -97,12 +97,12 @@ type Front[PID any] interface{ Actor() PID }
 type NamedRef interface{ Path() string }
 
 // Watchable is implemented by a virtual ref that can be watched. The ref calls
-// actor.System.RefEnded when its receiver has stopped.
+// [Refs.Ended] when its receiver has stopped.
 type Watchable interface {
 	// Watched is called with true when the ref gains its first watcher, and with false when it
 	// loses the last one. If it returns false for the first watcher, the watch terminates
 	// immediately. Calls for one ref don't overlap. Watched must not block, and must not call
-	// RefEnded.
+	// Refs.Ended.
 	Watched(yes bool) bool
 }
 

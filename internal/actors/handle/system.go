@@ -20,6 +20,7 @@ type System[PID any] struct {
 	Refs        Refs[PID]
 	Asks        Asks[PID]
 	Supervision Supervision
+	Stats       Stats
 	// Visitor lets components such as sharding inspect the actors that they manage.
 	Visitor lifecycle.Visitor[PID]
 
@@ -58,9 +59,9 @@ type Refs[PID any] interface {
 	// IsHandling reports whether the local actor to is in the middle of handling a message, rather
 	// than idle or waiting for its turn.
 	IsHandling(to PID) bool
-	// MayWait reports whether actor.TellOrRetry may block its caller when it sends to the ref to,
-	// as it does for a full mailbox with actor.BlockSender. The result is true if that can't be
-	// known, as for a router or a program's own ref. It describes the present receiver, so it can
+	// MayWait reports whether access.Direct.TellOrRetry may block its caller when it sends to the
+	// ref to, as it does for a full mailbox with actor.BlockSender. The result is true if that can't
+	// be known, as for a router or a program's own ref. It describes the present receiver, so it can
 	// change when an actor or entity starts.
 	MayWait(to PID) bool
 	// Enqueued returns a counter that changes whenever this node sends a user message to the node
@@ -72,6 +73,9 @@ type Refs[PID any] interface {
 	// SizeLimits returns the size of the largest message that reaches the actor to in one frame, and
 	// of the largest that reaches it at all.
 	SizeLimits(to PID) (frame, message int)
+	// Ended sends actor.Terminated to the watchers of ref. It has an effect only for a virtual ref
+	// that is [Watchable].
+	Ended(ref PID)
 	// Carried returns the trace and the metadata that a message would carry if it were sent with
 	// ctx.
 	Carried(ctx context.Context) wire.Carried
@@ -118,7 +122,7 @@ type Asks[PID any] interface {
 	// effect. From then on, no error of the ask reports the request as not done.
 	SetRepeated(asker PID)
 	// NodeEnded reports that the node incarnation with addr and uid is gone, like
-	// actor.Port.NodeGone. The details in end let the runtime fail more of the pending asks without
+	// access.Port.NodeGone. The details in end let the runtime fail more of the pending asks without
 	// waiting for their timeouts.
 	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
 	// AddProxy registers e to explain why asks to proxy time out. proxy must be a local actor that
@@ -149,8 +153,8 @@ type Supervision interface {
 	// Backoff, its missing values are taken from b.
 	DefaultSupervision(b lifecycle.Backoff) any
 	// SuperviseIn returns the effective actor.Supervise option in spawnOptions, which must be a
-	// []actor.SpawnOption. It also looks inside actor.Options. The result is the zero Supervise if
-	// there is none.
+	// []actor.SpawnOption. It also looks inside combined options. The result is the zero Supervise
+	// if there is none.
 	SuperviseIn(spawnOptions any) any
 	// ConsumerOption returns an actor.SpawnOption that makes the spawned actor report its starts,
 	// turns and failures to c.

@@ -5,7 +5,7 @@
 //
 //	reporter := access.System(sys).Mistakes
 //
-// In tests, a [SendChecker] implements actor.Observer.Unsendable. It finds messages, replies and
+// In tests, a [SendChecker] implements access.Observer.Unsendable. It finds messages, replies and
 // errors that work locally, but couldn't be encoded if the receiving component, such as a
 // singleton, ran on another node.
 //

@@ -21,7 +21,7 @@ type SendConfig struct {
 	// MessageTypeOf returns the type argument of an actor.Ref, and nil for other values.
 	MessageTypeOf func(value any) reflect.Type
 	// Report is called for each type that can't be sent to another node. It is set from
-	// actor.Observer.Unsendable.
+	// access.Observer.Unsendable.
 	Report func(typ reflect.Type, err error)
 }
 

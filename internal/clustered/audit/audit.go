@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // roundEvery is the interval at which the auditor asks the members which singletons and shards they
@@ -57,7 +58,7 @@ func Start(sys *actor.System, self membership.Node, view func() membership.View)
 		return nil, errors.New("start the audit: the function that returns the view is nil")
 	}
 	a := &Audit{sys: sys, self: self, view: view}
-	if _, err := sys.Internal().Spawn(actorName, func() actor.Actor { return auditor{a} }); err != nil {
+	if _, err := access.Spawner(sys).Spawn(actorName, func() actor.Actor { return auditor{a} }); err != nil {
 		return nil, fmt.Errorf("start the audit: %w", err)
 	}
 	return a, nil

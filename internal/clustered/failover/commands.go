@@ -2,6 +2,7 @@ package failover
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -53,7 +54,7 @@ const (
 // context.
 func (c *Commands) KindOf(msg any) Kind {
 	switch {
-	case actor.TraitsOf(msg).ReadOnly:
+	case access.Direct.TraitsOf(msg).ReadOnly:
 		return Read
 	case c.HasID != nil && c.hasID(msg):
 		return Command

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -30,7 +31,7 @@ func TestOnlyReadsAreSentAgainAndAheadOfHeldMessages(t *testing.T) {
 		require.Equal(t, answer, <-second)
 		require.Equal(t, numbers(1, 10), w.handledAt(answer.addr))
 		require.Error(t, (<-write).err)
-		require.Zero(t, w.sender.System().TempNames())
+		require.Zero(t, access.System(w.sender.System()).Stats.TempNames())
 		w.Cut(host.Cluster)
 	})
 }
@@ -80,7 +81,7 @@ func TestAKeptAskLeavesNothingBehind(t *testing.T) {
 		time.AfterFunc(100*time.Millisecond, cancel)
 		_, err := actor.Ask(ctx, ref, request{N: 2, ReadOnly: true})
 		require.ErrorIs(t, err, context.Canceled)
-		require.Zero(t, w.sender.System().TempNames())
+		require.Zero(t, access.System(w.sender.System()).Stats.TempNames())
 
 		w.fail(host, crash)
 		require.Empty(t, w.handledAt(w.hostOf(ref).Self().Addr))

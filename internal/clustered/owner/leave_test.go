@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -49,7 +50,7 @@ func TestAHandOverWaitsForTheBacklogOfAnActorThatStopsLate(t *testing.T) {
 				quiet := zerolog.Nop()
 				sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 				require.NoError(t, err)
-				pid, err := sys.Internal().Spawn("owner", func() actor.Actor { return &lateOwner{stopsAfter: stopsAfter, moves: moves} })
+				pid, err := access.Spawner(sys).Spawn("owner", func() actor.Actor { return &lateOwner{stopsAfter: stopsAfter, moves: moves} })
 				require.NoError(t, err)
 				h := HandOver{Phase: actor.PhaseClusterExiting, What: "the test", Owner: pid, Stuck: func() string { return "" }}
 				_, err = transit.AddStopTask(sys, h.Phase, "hand over", func(context.Context) error { return h.Run(sys) })

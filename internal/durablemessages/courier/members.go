@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 )
 
@@ -76,7 +77,7 @@ func (marker) Receive(ctx *actor.Context) { ctx.Unhandled() }
 
 func startMarker(sys *actor.System) error {
 	_, err := actor.Extension(sys, func(sys *actor.System) (marker, error) {
-		_, err := sys.Internal().Spawn(markerName, func() actor.Actor { return marker{} })
+		_, err := access.Spawner(sys).Spawn(markerName, func() actor.Actor { return marker{} })
 		return marker{}, err
 	})
 	return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
@@ -79,7 +80,7 @@ type run struct {
 	items      []Item
 	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
 	step       *Step  // step is the ref that receives the entity's reply to the record that it is handling.
-	spare      []Step // preallocated reply refs for the batch's next records
+	spare      *Step  // list of preallocated reply refs for the batch's next records
 	// early holds the steps after step that [Step.SendNext] has already sent, in order.
 	early      []*Step
 	next       int // index of the item that the entity is handling
@@ -93,7 +94,7 @@ type run struct {
 // Step is the virtual ref that an entity sees as the sender of one record. The first reply to it
 // decides the outcome: an actor.Failure fails the record, and any other message confirms it.
 type Step struct {
-	actor.VirtualRef
+	pid   actor.PID
 	run   *run
 	index int
 	// promise receives replies from other nodes. It is zero until [Step.Actor] creates it.
@@ -102,7 +103,12 @@ type Step struct {
 	detached bool // whether [OwnStep] ignores this step; set by [Step.Detach]
 	// follows identifies the append with the previous message, if [Step.SendNext] has sent this step.
 	follows any
+	// nextSpare links the steps in run.spare.
+	nextSpare *Step
 }
+
+// PID returns the ref.
+func (s *Step) PID() actor.PID { return s.pid }
 
 // NewInlet returns the inlet of an entity.
 func NewInlet(sys *actor.System, entity Entity) *Inlet { return &Inlet{sys: sys, entity: entity} }
@@ -163,13 +169,15 @@ func (r *run) advance() *Step {
 
 // newStep returns a reply ref for the item with the given index. The caller must hold Inlet.mu.
 func (r *run) newStep(index int) *Step {
-	if len(r.spare) == 0 {
-		r.spare = make([]Step, min(len(r.items)-index, stepsAtOnce))
+	if r.spare == nil {
+		access.Direct.AllocRefs(min(len(r.items)-index, stepsAtOnce), func(s *Step, pid actor.PID) {
+			s.pid, s.nextSpare, r.spare = pid, r.spare, s
+		})
 	}
-	s := &r.spare[0]
-	r.spare = r.spare[1:]
+	s := r.spare
+	r.spare = s.nextSpare
 	s.run, s.index = r, index
-	ref.Init(&s.VirtualRef, r.inlet.sys, s)
+	ref.Init(r.inlet.sys, s.pid, s)
 	return s
 }
 

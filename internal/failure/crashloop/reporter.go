@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/gossip"
 )
 
@@ -31,7 +32,7 @@ const (
 // initial delay for work that is blamed for a crash. If it is negative, the guard stays off and
 // discards the reports of other members.
 func (g *Guard) Start(firstDelay time.Duration) error {
-	pid, err := g.sys.Internal().Spawn(reporterName, func() actor.Actor {
+	pid, err := access.Spawner(g.sys).Spawn(reporterName, func() actor.Actor {
 		return &reporter{guard: g, links: map[membership.Node]*link{}}
 	})
 	if err != nil || firstDelay < 0 {
@@ -217,7 +218,7 @@ func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, chang
 		return
 	}
 	// The receipt comes from remoting, so a member whose release doesn't know the report sends it too.
-	l.receipt = actor.Receipt(to)
+	l.receipt = access.Direct.Receipt(to)
 	r.awaited = append(r.awaited, l.receipt)
 	l.receipt.Notify(func() {
 		g.mu.Lock()

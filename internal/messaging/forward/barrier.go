@@ -1,6 +1,9 @@
 package forward
 
-import "github.com/troupe-go/troupe/actor"
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+)
 
 // barrier holds a latch that opens when all entries with sequence numbers up to last have left the
 // queue.
@@ -40,5 +43,5 @@ func (q *Queue[T]) passBarriers(after *effects[T]) {
 // AfterReceipt calls f when all messages sent so far to the node of the actor to have arrived there
 // or are lost. f is called from a timer, so it may safely send messages.
 func AfterReceipt(sys *actor.System, to actor.PID, f func()) {
-	actor.Receipt(to).Notify(func() { sys.Clock().AfterFunc(0, f) })
+	access.Direct.Receipt(to).Notify(func() { sys.Clock().AfterFunc(0, f) })
 }

@@ -2,6 +2,7 @@ package ref
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
@@ -18,13 +19,16 @@ func New[R Ref](sys *actor.System, path string, r R) actor.PID {
 	return sys.NewRef(path, handler[R]{r})
 }
 
-// Init is like [New], but initialises v in place, so that v can be a field of its implementation r.
-// It allocates nothing if R is a pointer. The ref's path is provided by Traits.Named.
-func Init[R Ref](v *actor.VirtualRef, sys *actor.System, r R) { v.Init(sys, handler[R]{r}) }
+// Init is like [New], for a ref pid that access.Direct.AllocRefs has allocated together with its
+// implementation r. It allocates nothing if R is a pointer. The ref's path is provided by
+// Traits.Named.
+func Init[R Ref](sys *actor.System, pid actor.PID, r R) {
+	access.Direct.BindRef(sys, pid, handler[R]{r})
+}
 
 // Of returns the implementation of a ref, or the zero value if that isn't an R.
 func Of[R Ref](pid actor.PID) R {
-	h, _ := actor.HandlerOf(pid).(handler[R])
+	h, _ := access.Direct.HandlerOf(pid).(handler[R])
 	return h.ref
 }
 
@@ -33,8 +37,8 @@ type handler[R Ref] struct{ ref R }
 
 func (h handler[R]) Contract() Ref { return h.ref }
 
-// Deliver sends msg through the wrapped ref. It exists for programs that obtain the handler with
-// actor.HandlerOf and call it directly.
+// Deliver sends msg through the wrapped ref. It exists to implement actor.Handler; the
+// runtime calls the ref itself.
 func (h handler[R]) Deliver(msg any, from actor.PID) error {
 	_, err := h.ref.Send(Envelope{Msg: msg, From: from})
 	return err
@@ -49,7 +53,7 @@ func Explained(next actor.PID, cause error) Explanation {
 // RunsLocally reports whether pid is the ref of an entity, a singleton or a daemon's worker whose
 // actor currently runs on this node.
 func RunsLocally(pid actor.PID) bool {
-	own, ok := actor.HandlerOf(pid).(handle.OwnRef[actor.PID, actor.Latch])
+	own, ok := access.Direct.HandlerOf(pid).(handle.OwnRef[actor.PID, actor.Latch])
 	if !ok {
 		return false
 	}
@@ -59,7 +63,7 @@ func RunsLocally(pid actor.PID) bool {
 	}
 	// A worker's ref leads to the ref of its entity.
 	next := traits.Locator.LocalActor(nil)
-	if actor.HandlerOf(next) != nil {
+	if access.Direct.HandlerOf(next) != nil {
 		return RunsLocally(next)
 	}
 	return !next.IsZero()

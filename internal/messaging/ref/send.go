@@ -16,8 +16,8 @@ var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressu
 func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 	switch {
 	case e.MayBlock:
-		return actor.TellOrRetry(to, e.Msg, e.From, e.AtOnce)
-	case !e.Checked && actor.HandlerOf(to) != nil: // Offer and TellFrom would mark e as checked
+		return access.Direct.TellOrRetry(to, e.Msg, e.From, e.AtOnce)
+	case !e.Checked && access.Direct.HandlerOf(to) != nil: // Offer and TellFrom would mark e as checked
 		return nil, access.System(to.System()).Refs.Pass(to, e)
 	case e.AtOnce:
 		return nil, to.Offer(e.Msg, e.From)

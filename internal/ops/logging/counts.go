@@ -22,5 +22,8 @@ func (l *lineCounts) all() map[zerolog.Level]uint64 {
 	return all
 }
 
+// LineCounts holds a number of log lines for each level.
+type LineCounts = map[zerolog.Level]uint64
+
 // Counts returns the number of lines that have been logged at each level.
-func (l *Log) Counts() map[zerolog.Level]uint64 { return l.subscribers.lines.all() }
+func (l *Log) Counts() LineCounts { return l.subscribers.lines.all() }

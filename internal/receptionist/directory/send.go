@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -212,7 +213,7 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 		switch {
 		case !to.IsLocal():
 			to.Tell(msg)
-		case actor.HandlerOf(to) == nil:
+		case access.Direct.HandlerOf(to) == nil:
 			_ = to.Offer(msg, nil)
 		default: // after Offer, a singleton's ref would expect the publisher to keep a refused message
 			_ = d.offer(to, msg, actor.PID{}, false)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Messages that a directory sends to its receptionist actor.
@@ -46,7 +47,7 @@ type receptionist struct{ d *Directory }
 // first one, so that there is only one such actor.
 func (d *Directory) startReceptionist(sys *actor.System) error {
 	_, err := actor.Extension(sys, func(sys *actor.System) (receptionist, error) {
-		pid, err := sys.Internal().Spawn("receptionist", func() actor.Actor { return receptionist{d} })
+		pid, err := access.Spawner(sys).Spawn("receptionist", func() actor.Actor { return receptionist{d} })
 		if err == nil {
 			d.servedBy(pid)
 		}

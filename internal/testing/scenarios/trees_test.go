@@ -14,8 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/testing/runtimecheck"
 	"github.com/troupe-go/troupe/internal/testing/short"
-	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -27,8 +29,8 @@ type grove struct {
 	sys    *actor.System
 	r      *rand.Rand
 	limbs  []*limb
-	life   testkit.LifecycleChecker
-	ledger testkit.MessageChecker
+	life   runtimecheck.LifecycleChecker
+	ledger runtimecheck.MessageChecker
 	budget map[actor.PID]*budget
 	calm   bool // if set, no more failures are injected
 }
@@ -341,8 +343,8 @@ func (g *grove) Check(*simtest.World) error {
 }
 
 // observer checks the budgets.
-func (g *grove) observer() *actor.Observer {
-	return &actor.Observer{
+func (g *grove) observer() *access.Observer {
+	return &access.Observer{
 		Spawn: func(_, child actor.PID, s actor.Supervise, factory func() actor.Actor) func() actor.Actor {
 			b := newBudget(s)
 			g.budget[child] = b
@@ -353,8 +355,8 @@ func (g *grove) observer() *actor.Observer {
 				return factory()
 			}
 		},
-		Activity: func(a actor.Activity) {
-			if b := g.budget[a.Actor]; b != nil && a.Kind == actor.ActivityFailed {
+		Activity: func(a access.Activity) {
+			if b := g.budget[a.Actor]; b != nil && a.Kind == handle.ActivityFailed {
 				b.failed = g.sys.Clock().Now()
 			}
 		},
@@ -411,7 +413,8 @@ func TestSupervisionTreesInAStorm(t *testing.T) {
 		n := w.Node("a")
 		g := &grove{w: w, n: n, r: w.Rand("grove"), budget: map[actor.PID]*budget{}}
 		cfg := n.Config()
-		cfg.Observer = testkit.CombineObservers(g.life.Observer(), g.ledger.Observer(), g.observer())
+		access.Direct.SetObserver(&cfg, nil) // the simulator's observer would duplicate messages
+		cfg = access.Observe(cfg, g.life.Observer(), g.ledger.Observer(), g.observer())
 		sys, err := actor.NewSystem("sim", cfg)
 		require.NoError(w.T(), err)
 		g.sys = sys

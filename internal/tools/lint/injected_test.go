@@ -97,7 +97,6 @@ var injected = []implementation{
 	{"testkit/memnet/memnet.go", goroutine, "a dialer learns of the outcome on another goroutine"},
 	{"testkit/eventually.go", clock, "polls a condition in the test's own time"},
 	{"testkit/logs.go", clock, "a test waits for log lines in its own time"},
-	{"testkit/accounting.go", clock, "before it fails a test, it waits for senders outside of the system"},
 	{"testkit/probe.go", clock, "a probe waits on the test's goroutine, in real time"},
 	{"testkit/probe.go", choice, "a probe waits for a message or for its timeout"},
 	{"testkit/stepper.go", goroutine, "a turn of an actor alone may end its goroutine, which must not be the test's"},

@@ -25,7 +25,8 @@ var layers = map[string]int{
 	"cluster/downing": 2,
 	"cluster/lease":   2,
 
-	"internal/testing/actortest": 2,
+	"internal/testing/actortest":    2,
+	"internal/testing/runtimecheck": 2,
 
 	nodeMechanisms: 2,
 	"handoff":      2,

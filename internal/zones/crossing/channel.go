@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
@@ -334,8 +335,8 @@ func (c *channel) try(t *trial, p probe) {
 		t.result.Store(&err)
 		forward.OpenLatches(t.wake.Load())
 	})
-	t.began, t.answer, t.ahead = c.System.Clock().Now(), answer, actor.Receipt(t.ref)
-	if retry, _ := actor.TellOrRetry(t.ref, p, answer.PID(), true); retry != nil { // a drop fails the promise
+	t.began, t.answer, t.ahead = c.System.Clock().Now(), answer, access.Direct.Receipt(t.ref)
+	if retry, _ := access.Direct.TellOrRetry(t.ref, p, answer.PID(), true); retry != nil { // a drop fails the promise
 		retry.Notify(func() { c.System.Clock().AfterFunc(0, func() { _ = t.ref.TellFrom(p, answer.PID()) }) })
 	}
 	c.await(t)

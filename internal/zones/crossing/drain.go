@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
@@ -81,7 +82,7 @@ func (l *Links) sendingSources(e *relayDrain) (sending []*source) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.sources {
-		if s.arrivals.Changed(actor.Arrivals(refAt(l.System, s.node, originPath))) || s.movedAt.IsZero() {
+		if s.arrivals.Changed(access.Direct.Arrivals(refAt(l.System, s.node, originPath))) || s.movedAt.IsZero() {
 			s.movedAt = now
 		}
 		if zone, member := zoneOf(l.State(), s.node); member && !zone.Unreachable && !s.finished.Load() && now.Sub(s.movedAt) < l.DeliverBy {
@@ -98,7 +99,7 @@ func (b *backlog) hasArrived(entrance membership.Node) bool {
 	b.relayDrain.mu.Lock()
 	defer b.relayDrain.mu.Unlock()
 	if empty && b.relayDrain.receipt == nil {
-		b.relayDrain.receipt = actor.Receipt(refAt(b.System, entrance, originPath))
+		b.relayDrain.receipt = access.Direct.Receipt(refAt(b.System, entrance, originPath))
 	}
 	return empty && b.relayDrain.receipt.IsOpen()
 }

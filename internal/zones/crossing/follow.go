@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -44,7 +45,7 @@ func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush an
 		}
 		if sending.Load() > 0 {
 			sys.Clock().AfterFunc(checkEvery, send)
-		} else if retry, _ := actor.TellOrRetry(Ref(sys, entrance), flush, answer.PID(), true); retry != nil { // a drop fails the promise
+		} else if retry, _ := access.Direct.TellOrRetry(Ref(sys, entrance), flush, answer.PID(), true); retry != nil { // a drop fails the promise
 			retry.Notify(func() { sys.Clock().AfterFunc(0, send) })
 		}
 	}

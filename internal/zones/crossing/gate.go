@@ -59,7 +59,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		return from
 	}
 	now := r.sys.Clock().Now()
-	deadline, known := actor.AskDeadline(from)
+	deadline, known := access.Direct.AskDeadline(from)
 	if !known {
 		deadline = now.Add(maxReplyWait)
 	}
@@ -121,7 +121,7 @@ func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 	if g.retrace {
 		from = g.through(from)
 	}
-	retry, err := actor.TellOrRetry(g.to, e.Msg, from, true)
+	retry, err := access.Direct.TellOrRetry(g.to, e.Msg, from, true)
 	if retry != nil { // the connection's goroutine can't wait
 		g.sys.Drop(g.to, msg, from, actor.DropBackpressure)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
@@ -84,7 +85,7 @@ func (l *Links) Drain(tellOrigins bool) {
 	}
 	progress := func() (sum uint64) {
 		for _, n := range unconfirmed() {
-			sum += actor.Arrivals(refAt(l.System, n, originPath))
+			sum += access.Direct.Arrivals(refAt(l.System, n, originPath))
 		}
 		return sum + l.replies.passed.Load()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
@@ -29,7 +30,7 @@ func (n *shared) forward(inbox actor.PID, m *Message) error {
 	if !m.MayBlock {
 		return inbox.TellFrom(envelope, m.From)
 	}
-	return joinRetry(actor.TellOrRetry(inbox, envelope, m.From, true))
+	return joinRetry(access.Direct.TellOrRetry(inbox, envelope, m.From, true))
 }
 
 // dropLooping drops a message that nodes keep forwarding to each other. Outdated routes don't cause

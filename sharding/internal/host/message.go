@@ -153,7 +153,7 @@ type retryError struct{ after *actor.Latch }
 func (retryError) Error() string { return "the way to the entity is full" }
 
 // Retry converts the result of sending a message with [Message.MayBlock] into the results of
-// actor.TellOrRetry.
+// access.Direct.TellOrRetry.
 func Retry(err error) (*actor.Latch, error) {
 	if r, ok := err.(retryError); ok {
 		return r.after, actor.ErrBackpressure

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
@@ -150,7 +151,7 @@ func (v *mover) describe(m Message) move.Request {
 	switch {
 	case sender.Dependent || m.callsBack:
 		r.Needs = move.ServeDependents
-	case actor.TraitsOf(m.Msg).ReadOnly:
+	case access.Direct.TraitsOf(m.Msg).ReadOnly:
 		r.Needs = move.ServeReads
 	}
 	return r

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
@@ -53,17 +54,19 @@ func (p *refsPart) get(owner *refs, id string, hash uint64) actor.PID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if e := p.all.getHashed(id, hash); e != nil {
-		return e.PID()
+		return e.pid
 	}
-	e := &entityRef{refs: owner, id: id}
+	var e *entityRef
+	access.Direct.AllocRefs(1, func(state *entityRef, pid actor.PID) { e, state.pid = state, pid })
+	e.refs, e.id = owner, id
 	e.shard, e.err = owner.table.IsolatedShardOf(id)
-	ref.Init(&e.VirtualRef, owner.table.sys, e)
+	ref.Init(owner.table.sys, e.pid, e)
 	if p.all.len() >= p.full {
 		p.all.sweep()
 		p.full = max(minRefsPart, p.all.len()*5/4)
 	}
 	p.all.add(id, weakRef{weak.Make(e)})
-	return e.PID()
+	return e.pid
 }
 
 // weakRef doesn't keep its ref alive.
@@ -80,7 +83,7 @@ func (w weakRef) gone() bool { return w.Value() == nil }
 
 // entityRef is the ref to an entity.
 type entityRef struct {
-	actor.VirtualRef
+	pid    actor.PID
 	refs   *refs
 	id     string
 	cached *record // the entity's record if it was last found on this node; guarded by the route's lock

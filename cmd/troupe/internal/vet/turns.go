@@ -8,7 +8,7 @@ import (
 
 // continuations lists the functions whose last argument is a callback that runs in a later turn of
 // the actor. The callback sees the message and the sender of the turn that made the call.
-var continuations = []string{"actor.Go", "actor.GoWith", "actor.Await", "actor.AwaitCall", "actor.AskThen", "actor.AskAsThen", "actor.CallThen"}
+var continuations = []string{"actor.Go", "actor.GoWith", "actor.Await", "actor.AskThen", "actor.AskAsThen", "actor.CallThen"}
 
 // becomes lists the functions that install a new handler for an actor's later messages.
 var becomes = []string{"actor.Become", "actor.Context.Become", "actor.Context.BecomeStacked"}

@@ -1,4 +1,4 @@
-package testkit
+package runtimecheck
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
@@ -19,8 +21,8 @@ import (
 //   - A name can be used again only when the actor that had it has stopped.
 //   - A watcher gets one Terminated, after the actor has stopped.
 //
-// Every system of [New] has a checker. To check another system, set its observer to
-// [LifecycleChecker.Observer]. To check a single actor, wrap its factory with
+// Every system of testkit.New has a checker. To check another system, pass
+// [LifecycleChecker.Observer] to access.Observe. To check a single actor, wrap its factory with
 // [LifecycleChecker.Actor], which sees neither watches nor the messages that a behaviour of
 // Become handles. The zero value is ready. It is safe for concurrent use.
 type LifecycleChecker struct {
@@ -192,10 +194,9 @@ func (l *LifecycleChecker) childrenHaveEnded(v *life, m moment) {
 	}
 }
 
-// Observer returns the observer that applies the checker to every actor of a system. Set it as
-// actor.Config.Observer.
-func (l *LifecycleChecker) Observer() *actor.Observer {
-	return &actor.Observer{
+// Observer returns the observer that applies the checker to every actor of a system.
+func (l *LifecycleChecker) Observer() *access.Observer {
+	return &access.Observer{
 		Spawn: func(_, _ actor.PID, _ actor.Supervise, factory func() actor.Actor) func() actor.Actor {
 			return l.Actor(factory)
 		},
@@ -205,23 +206,23 @@ func (l *LifecycleChecker) Observer() *actor.Observer {
 
 // act is the observer's Activity callback. It checks the events that a wrapper around the actor
 // can't see, such as watches and messages handled by a behaviour set with Become.
-func (l *LifecycleChecker) act(a actor.Activity) {
+func (l *LifecycleChecker) act(a access.Activity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	pair := watchPair{a.Actor, a.Other}
 	switch a.Kind {
-	case actor.ActivityWatched:
+	case handle.ActivityWatched:
 		if l.watches == nil {
 			l.watches = map[watchPair]bool{}
 		}
 		l.watches[pair] = true
-	case actor.ActivityUnwatched:
+	case handle.ActivityUnwatched:
 		delete(l.watches, pair)
-	case actor.ActivityFailed: // PreStart may have called ctx.Fail and returned nil
+	case handle.ActivityFailed: // PreStart may have called ctx.Fail and returned nil
 		if v := l.lives[a.Actor]; v != nil && v.stage == alive && a.Own {
 			v.stage = failed
 		}
-	case actor.ActivityHandled:
+	case handle.ActivityHandled:
 		if v := l.lives[a.Actor]; v != nil && v.stage != alive && a.Message != (lifecycle.HandedToHost{}) {
 			l.violation("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
 		}

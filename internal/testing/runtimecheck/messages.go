@@ -1,10 +1,9 @@
-package testkit
+package runtimecheck
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -12,13 +11,15 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // MessageChecker checks that an actor system loses no message: each message that is sent to an
 // actor must be handled, or become a dead letter with a reason. A stashed message must be handled
-// or dropped a second time. Every system created by [New] has a MessageChecker. To check a system
-// that you create yourself, set its observer to [MessageChecker.Observer]. The zero value is ready
-// to use, and is safe for concurrent use.
+// or dropped a second time. Every system of testkit.New has a MessageChecker. To check another
+// system, pass [MessageChecker.Observer] to access.Observe. The zero value is ready to use, and is
+// safe for concurrent use.
 type MessageChecker struct {
 	mu       sync.Mutex
 	accounts map[actor.PID]*account
@@ -35,13 +36,12 @@ func (a *account) String() string {
 	return fmt.Sprintf("%d sent and %d stashed, but %d handled and %d dead letters", a.sent, a.stashed, a.handled, a.dropped)
 }
 
-// Observer returns the observer through which the checker counts messages. Set it as
-// actor.Config.Observer of the system to check.
-func (l *MessageChecker) Observer() *actor.Observer {
-	return &actor.Observer{Send: l.send, Activity: l.act}
+// Observer returns the observer through which the checker counts messages.
+func (l *MessageChecker) Observer() *access.Observer {
+	return &access.Observer{Send: l.send, Activity: l.act}
 }
 
-func (l *MessageChecker) send(s actor.Sending) (any, error) {
+func (l *MessageChecker) send(s access.Sending) (any, error) {
 	if !s.Answer && !isStopRequest(s.Message) {
 		l.enter(s.To, func(a *account) { a.sent++ })
 	}
@@ -58,18 +58,18 @@ func isStopRequest(msg any) bool {
 	return false
 }
 
-func (l *MessageChecker) act(act actor.Activity) {
+func (l *MessageChecker) act(act access.Activity) {
 	if isStopRequest(act.Message) {
 		return
 	}
 	switch act.Kind {
-	case actor.ActivityHandled:
+	case handle.ActivityHandled:
 		if !act.Own {
 			l.enter(act.Actor, func(a *account) { a.handled++ })
 		}
-	case actor.ActivityStashed:
+	case handle.ActivityStashed:
 		l.enter(act.Actor, func(a *account) { a.stashed++ })
-	case actor.ActivityDropped:
+	case handle.ActivityDropped:
 		l.enter(act.Actor, func(a *account) {
 			a.dropped++
 			if l.reasons == nil {
@@ -143,78 +143,4 @@ func (l *MessageChecker) sorted() []actor.PID {
 // bySpawnOrder orders the actors of one system by the time of their spawn.
 func bySpawnOrder(a, b actor.PID) int { return cmp.Compare(a.Location().ID, b.Location().ID) }
 
-// CombineObservers combines several observers into one. Messages pass through each Send,
-// and factories through each Spawn, in the order of the arguments. Nil observers are
-// ignored.
-func CombineObservers(observers ...*actor.Observer) *actor.Observer {
-	observers = slices.DeleteFunc(slices.Clone(observers), func(o *actor.Observer) bool { return o == nil })
-	switch len(observers) {
-	case 0:
-		return nil
-	case 1:
-		return observers[0]
-	}
-	return &actor.Observer{
-		Unsendable:   combineUnsendable(observers),
-		Tick:         combineTick(observers),
-		CheckContext: slices.ContainsFunc(observers, func(o *actor.Observer) bool { return o.CheckContext }),
-		Spawn: func(parent, child actor.PID, s actor.Supervise, factory func() actor.Actor) func() actor.Actor {
-			for _, o := range observers {
-				if o.Spawn != nil {
-					factory = o.Spawn(parent, child, s, factory)
-				}
-			}
-			return factory
-		},
-		Send: func(s actor.Sending) (any, error) {
-			for _, o := range observers {
-				if o.Send == nil {
-					continue
-				}
-				msg, err := o.Send(s)
-				if err != nil {
-					return nil, err
-				}
-				s.Message = msg
-			}
-			return s.Message, nil
-		},
-		Activity: func(a actor.Activity) {
-			for _, o := range observers {
-				if o.Activity != nil {
-					o.Activity(a)
-				}
-			}
-		},
-	}
-}
-
-// combineTick returns an Observer.Tick function that offers each timer tick to the observers in
-// order, until one of them schedules it and returns a Timer.
-func combineTick(observers []*actor.Observer) func(any, time.Duration, func()) actor.Timer {
-	return func(msg any, d time.Duration, f func()) actor.Timer {
-		for _, o := range observers {
-			if o.Tick == nil {
-				continue
-			}
-			if timer := o.Tick(msg, d, f); timer != nil {
-				return timer
-			}
-		}
-		return nil
-	}
-}
-
-// combineUnsendable returns an Observer.Unsendable function that calls those of all observers. If
-// no observer has one, it returns nil, so that the system doesn't check message types at all.
-func combineUnsendable(observers []*actor.Observer) func(reflect.Type, error) {
-	observers = slices.DeleteFunc(slices.Clone(observers), func(o *actor.Observer) bool { return o.Unsendable == nil })
-	if len(observers) == 0 {
-		return nil
-	}
-	return func(typ reflect.Type, err error) {
-		for _, o := range observers {
-			o.Unsendable(typ, err)
-		}
-	}
-}
+func show(v any) string { return fmt.Sprintf("%T %+v", v, v) }

@@ -1,18 +1,37 @@
-package testkit
+package runtimecheck
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
+
+// observedSystem returns a system that both checkers watch, like one of package testkit. These tests
+// can't import that package, because it imports this one.
+func observedSystem(t *testing.T) *actor.System {
+	messages, life := &MessageChecker{}, &LifecycleChecker{}
+	sys, err := actor.NewSystem("test", access.Observe(actor.Config{Logger: zerolog.New(t.Output())}, messages.Observer(), life.Observer()))
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		require.NoError(t, sys.Stop(context.Background()))
+		require.Empty(t, slices.Collect(sys.Tree()))
+		life.CheckEnd(t)
+		messages.Check(t, sys)
+	})
+	return sys
+}
 
 func TestLifecycleStagesRejectCallsThatAreOutOfOrder(t *testing.T) {
 	for title, c := range map[string]struct {
@@ -95,7 +114,7 @@ func TestRandomTreesKeepTheOrderOfLife(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
 			l := &LifecycleChecker{}
-			sys := New(t)
+			sys := observedSystem(t)
 			names := []string{"a", "b", "c", "d"}
 			root, err := sys.Spawn("root", l.Actor(func() actor.Actor { return &branch{l} }))
 			require.NoError(t, err)
@@ -134,7 +153,7 @@ func TestRandomTreesKeepTheOrderOfLife(t *testing.T) {
 }
 
 func TestLifecycleCheckerFindsViolations(t *testing.T) {
-	sys := New(t)
+	sys := observedSystem(t)
 	l := &LifecycleChecker{}
 	pid, err := sys.Spawn("x", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) { // reports lifecycle events in an invalid order
@@ -152,4 +171,16 @@ func TestLifecycleCheckerFindsViolations(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, l.Violations(), 3)
 	require.ErrorContains(t, errors.New(l.Violations()[0]), "a message comes to an actor that is unborn")
+}
+
+func TestLifecycleCheckerChecksASingleActor(t *testing.T) {
+	sys, life := observedSystem(t), &LifecycleChecker{}
+	pid, err := sys.Spawn("door", life.Actor(func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) { ctx.Reply("knock") })
+	}))
+	require.NoError(t, err)
+	_, err = actor.AskAs[string](t.Context(), pid, any("?"))
+	require.NoError(t, err)
+	require.NoError(t, actor.GracefulStop(t.Context(), pid))
+	life.Check(t)
 }
