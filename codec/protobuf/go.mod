@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109152623-98ccbbbb3ffc
+	github.com/troupe-go/troupe v0.0.0-20270109172635-f96d076cebe5
 	google.golang.org/protobuf v1.36.12
 )
 
