@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // limitedCall is a request of which one at a time may be open for each provider.
@@ -74,7 +73,7 @@ func TestAFixedLimitCountsAnAskWhileItIsOpen(t *testing.T) {
 			actor.Go(ctx, func(context.Context) (bool, error) { time.Sleep(6 * s); return true, nil }, func(bool, error) { workFor(3 * s)(ctx) })
 		}},
 		"until its callback returns": {open: 9 * s, handle: func(ctx *actor.Context) {
-			access.Direct.AwaitCall(ctx, func(_ context.Context, done func(bool, error)) { done(true, nil) }, func(bool, error) { time.Sleep(9 * s) })
+			actor.AwaitCall(ctx, func(_ context.Context, done func(bool, error)) { done(true, nil) }, func(bool, error) { time.Sleep(9 * s) })
 		}},
 		"until its deadline, after a callback of CallThen":                 {handle: callThen(func(*actor.Context) {}), open: 5 * s},
 		"until a callback of CallThen returns":                             {handle: callThen(func(*actor.Context) { time.Sleep(9 * s) }), open: 9 * s},

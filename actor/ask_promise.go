@@ -35,7 +35,7 @@ func (p Promise) Fail(err error) { p.reply.giveUp(err) }
 // AskDeadline returns the deadline of the ask that asker, the sender of a request, refers to. It
 // returns false if asker isn't an [Ask], or is an ask on another node whose deadline hasn't reached
 // this node with a request.
-func (direct) AskDeadline(asker PID) (time.Time, bool) {
+func AskDeadline(asker PID) (time.Time, bool) {
 	if a := askScopeOf(asker.p); a != nil {
 		return a.deadline, true
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // A promise completes exactly once, like an ask, but no goroutine blocks on it.
@@ -48,7 +47,7 @@ func TestAPromiseCompletesExactlyOnce(t *testing.T) {
 			}
 			ended, begun := make(chan outcome, 2), time.Now()
 			p := sys.Promise(time.Minute, func(answer any, err error) { ended <- outcome{answer, err} })
-			deadline, ok := access.Direct.AskDeadline(p.PID())
+			deadline, ok := actor.AskDeadline(p.PID())
 			require.True(t, ok)
 			require.Equal(t, begun.Add(time.Minute), deadline)
 			_ = try.to.TellFrom(try.msg, p.PID())
@@ -60,9 +59,9 @@ func TestAPromiseCompletesExactlyOnce(t *testing.T) {
 			synctest.Wait()
 			require.Empty(t, ended, "it ends once")
 		}
-		_, ok := access.Direct.AskDeadline(api)
+		_, ok := actor.AskDeadline(api)
 		require.False(t, ok)
-		_, ok = access.Direct.AskDeadline(actor.PID{})
+		_, ok = actor.AskDeadline(actor.PID{})
 		require.False(t, ok)
 	})
 }

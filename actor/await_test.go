@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // awaiter awaits each latch that it receives and opens begun when it starts to. It records
@@ -131,7 +130,7 @@ func TestAwaitCallDeliversOneResultBeforeTheNextMessage(t *testing.T) {
 			r.Receive(ctx)
 			return
 		}
-		access.Direct.AwaitCall(ctx, start, func(s string, err error) {
+		actor.AwaitCall(ctx, start, func(s string, err error) {
 			if _, ok := errors.AsType[*actor.PanicError](err); ok {
 				s = "panicked"
 			}
@@ -154,7 +153,7 @@ func TestStoppingAnActorCancelsItsAwaitCall(t *testing.T) {
 	work := make(chan context.Context, 1)
 	var done func(any, error)
 	pid := spawn(t, sys, "x", func(ctx *actor.Context) {
-		access.Direct.AwaitCall(ctx, func(c context.Context, d func(any, error)) { done = d; work <- c }, func(any, error) { r.add("late") })
+		actor.AwaitCall(ctx, func(c context.Context, d func(any, error)) { done = d; work <- c }, func(any, error) { r.add("late") })
 	})
 	pid.Tell("start")
 	c := <-work

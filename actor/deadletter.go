@@ -207,7 +207,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 // loggedReason returns the reason to log for a dead letter. An ask that was shed after its deadline
 // is logged as "expired" rather than "overloaded", because a mere pause can also make asks expire.
 func loggedReason(now time.Time, from PID, reason DropReason) string {
-	if deadline, isAsk := (direct{}).AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
+	if deadline, isAsk := AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
 		return "expired"
 	}
 	return reason.String()
@@ -241,7 +241,7 @@ func (s *System) unhandled(c *Context) {
 	if !isMessageEvent(c.cell.msg) {
 		s.Publish(Unhandled{Message: c.cell.msg, From: c.peekSender(), To: c.Self()})
 	}
-	if _, asks := (direct{}).AskDeadline(c.peekSender()); asks && lifecycle.IsInsistent(c.cell.msg) {
+	if _, asks := AskDeadline(c.peekSender()); asks && lifecycle.IsInsistent(c.cell.msg) {
 		c.Reply(Failure{Err: lifecycle.ErrUnhandled})
 	}
 }

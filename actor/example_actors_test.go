@@ -79,6 +79,19 @@ func ExampleNarrow() {
 	// Output: true
 }
 
+func ExampleOptions() {
+	sys := newShop()
+	defer sys.Stop(context.Background())
+
+	small, err := actor.Options(actor.Bounded(100), actor.StashMax(10)) // built once for all spawns
+	for range 1000 {
+		_, failed := sys.Spawn("", actor.Of[Greeter], small)
+		err = errors.Join(err, failed)
+	}
+	fmt.Println(err)
+	// Output: <nil>
+}
+
 func ExampleBecome() {
 	sys := newShop()
 	defer sys.Stop(context.Background())

@@ -140,6 +140,30 @@ func ExampleAwait() {
 	// Output: 3 <nil>
 }
 
+func ExampleAwaitCall() {
+	sys := newShop()
+	defer sys.Stop(context.Background())
+
+	till, _ := sys.Spawn("till", func() actor.Actor {
+		opened := false
+		return actor.Func(func(ctx *actor.Context) {
+			if ctx.Message() == "open?" {
+				ctx.Reply(opened) // this message waited in the mailbox until AwaitCall finished
+				return
+			}
+			actor.AwaitCall(ctx,
+				func(_ context.Context, done func(bool, error)) {
+					// A callback delivers the result, so no goroutine has to wait.
+					time.AfterFunc(time.Millisecond, func() { done(true, nil) })
+				},
+				func(b bool, _ error) { opened = b }) // runs inside the actor
+		})
+	})
+	till.Tell("open in a moment")
+	fmt.Println(actor.AskAs[bool](context.Background(), till, any("open?")))
+	// Output: true <nil>
+}
+
 func ExampleContext_SpawnTemporary() {
 	sys := newShop()
 	defer sys.Stop(context.Background())

@@ -23,3 +23,27 @@ func ExampleSystem_Promise() {
 	fmt.Println(<-answers)
 	// Output: Hello, Ada!
 }
+
+// outside handles a ref that represents an external service. It passes the asker's deadline on to
+// that service.
+type outside struct{}
+
+func (outside) Deliver(msg any, from actor.PID) error {
+	if deadline, asked := actor.AskDeadline(from); asked {
+		fmt.Println(msg, "within", time.Until(deadline).Round(time.Second))
+	}
+	return from.TryTell("sold")
+}
+
+func ExampleAskDeadline() {
+	sys := newShop()
+	defer sys.Stop(context.Background())
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	answer, _ := actor.AskAs[string](ctx, sys.NewRef("/outside", outside{}), any("a pen"))
+	fmt.Println(answer)
+	// Output:
+	// a pen within 1m0s
+	// sold
+}

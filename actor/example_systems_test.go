@@ -119,3 +119,15 @@ func ExampleSystem_StopOnSignal() {
 	fmt.Println(sys.Stop(context.Background()), sys.StopReason())
 	// Output: <nil> instead of a signal
 }
+
+// Code that spawns actors later can validate their options in advance.
+func ExampleSystem_CheckOptions() {
+	sys := newShop()
+	defer sys.Stop(context.Background())
+
+	fmt.Println(sys.CheckOptions(actor.Bounded(100), actor.Supervise{MaxRestarts: 3}))
+	fmt.Println(sys.CheckOptions(actor.Bounded(-1)))
+	// Output:
+	// <nil>
+	// Bounded must not be negative
+}

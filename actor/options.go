@@ -46,7 +46,7 @@ var noOptions = &options{stashMax: stashMaxDefault}
 // the result is their only option, they share one copy of the settings, which is validated only
 // once. Options returns an error for invalid or contradictory options. Checks that depend on the
 // system, such as the size of a [Dedicated] class, are left to the spawn.
-func (direct) Options(opts ...SpawnOption) (SpawnOption, error) {
+func Options(opts ...SpawnOption) (SpawnOption, error) {
 	s, err := newSpec(func() Actor { return nil }, opts)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (direct) Options(opts ...SpawnOption) (SpawnOption, error) {
 	return &combined{each: slices.Clone(opts), shared: s.options}, nil
 }
 
-// combined is the spawn option that [direct.Options] returns.
+// combined is the spawn option that [Options] returns.
 type combined struct {
 	each   []SpawnOption
 	shared *options // validated settings that the actors share; immutable
@@ -125,7 +125,7 @@ func newSpec(factory func() Actor, opts []SpawnOption) (spec, error) {
 
 // CheckOptions returns the error with which a spawn with these options would fail, or
 // nil. Use it to check options before a later spawn, as routers do.
-func (direct) CheckOptions(s *System, opts ...SpawnOption) error {
+func (s *System) CheckOptions(opts ...SpawnOption) error {
 	checked, err := newSpec(func() Actor { return nil }, opts)
 	if err != nil {
 		return err

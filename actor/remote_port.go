@@ -49,7 +49,7 @@ func (port) AskerAt(s *System, loc Location, link remoteLink) PID {
 }
 
 // SetAskTimes sets the deadline of asker, an ask on another node, to arrived plus remaining; see
-// [direct.AskDeadline]. Only the first call for an ask sets the deadline. It does nothing if asker
+// [AskDeadline]. Only the first call for an ask sets the deadline. It does nothing if asker
 // isn't an ask.
 func (port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration) {
 	if asker.p == nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -73,9 +72,9 @@ func (*idleFor) Receive(*actor.Context, string) {}
 
 func TestCombinedOptionsCountAsEachOfThem(t *testing.T) {
 	sys := newSystem(t)
-	_, err := access.Direct.Options(actor.Bounded(-1))
+	_, err := actor.Options(actor.Bounded(-1))
 	require.ErrorContains(t, err, "Bounded")
-	both, err := access.Direct.Options(actor.Bounded(5), actor.Bounded(1))
+	both, err := actor.Options(actor.Bounded(5), actor.Bounded(1))
 	require.NoError(t, err)
 	for title, opts := range map[string][]actor.SpawnOption{"alone": {both}, "beside another": {actor.Bounded(7), both, actor.StashMax(3)}} {
 		t.Run(title, func(t *testing.T) {

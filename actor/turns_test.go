@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Turns never overlap, however many senders there are. Plain fields are never
@@ -293,7 +292,7 @@ func TestASignalThatAnotherSignalCausesComesBeforeWaitingMessages(t *testing.T) 
 		handled = append(handled, ctx.Message())
 		ctx.Tell(ctx.Self(), "waiting")
 		finishAtOnce := func(_ context.Context, done func(int, error)) { done(0, nil) }
-		access.Direct.AwaitCall(ctx, finishAtOnce, func(int, error) { ctx.Stop(ctx.Self()) })
+		actor.AwaitCall(ctx, finishAtOnce, func(int, error) { ctx.Stop(ctx.Self()) })
 	})
 	pid.Tell("first")
 	require.NoError(t, actor.AwaitTermination(t.Context(), pid))

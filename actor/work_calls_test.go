@@ -97,7 +97,7 @@ func TestARestartDoesntCallOffTheStopOfAMovingActor(t *testing.T) {
 		pid.Tell(func(ctx *actor.Context) {
 			callFor(ctx, time.Hour, ctx.Fail)
 			// This call keeps the actor from stopping before its supervisor has decided.
-			access.Direct.AwaitCall(ctx, func(context.Context, func(any, error)) {}, func(any, error) {})
+			actor.AwaitCall(ctx, func(context.Context, func(any, error)) {}, func(any, error) {})
 			stopItself(ctx)
 		})
 		require.ErrorIs(t, (<-d.end).Failure, actor.ErrMoved)

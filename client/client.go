@@ -145,7 +145,7 @@ type remoteRef struct {
 // a sender that may block must wait for free capacity, Send instead returns actor.ErrBackpressure
 // and a latch that opens when the sender should retry.
 func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
-	if _, asked := access.Direct.AskDeadline(e.From); e.MayBlock && !asked {
+	if _, asked := actor.AskDeadline(e.From); e.MayBlock && !asked {
 		if retry := r.out.capacityLatch(r.target); retry != nil {
 			return retry, actor.ErrBackpressure
 		}

@@ -78,7 +78,7 @@ const bodyCapacity = 128 // initial encoding buffer in bytes; enough for most me
 // checked reports whether the program sees the result, and so can keep a message that is refused.
 func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried, checked bool) error {
 	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
-	if deadline, asked := access.Direct.AskDeadline(from); asked {
+	if deadline, asked := actor.AskDeadline(from); asked {
 		q.frame.Kind, q.deadline, q.cancelled = core.Ask, deadline, new(atomic.Bool)
 		q.forwarded = access.System(o.sys).Asks.IsHandled(from)
 	} else if !from.IsZero() {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding"
@@ -146,7 +145,7 @@ func AcceptAs[M, E any](sys *actor.System, cfg ConsumerConfig, wrap func(Deliver
 	if err != nil {
 		return nil, err
 	}
-	return access.Direct.Options(accept, actor.Intercept(func(_ *actor.Context, msg any, next func(msg any)) {
+	return actor.Options(accept, actor.Intercept(func(_ *actor.Context, msg any, next func(msg any)) {
 		if d, ok := msg.(Delivery[M]); ok {
 			msg = wrap(d)
 		}

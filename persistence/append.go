@@ -23,7 +23,7 @@ func (s *storage) append(ctx *actor.Context, call *submission, events []Event, t
 		actor.Await(ctx, func(c context.Context) (any, error) { return s.appendAndWait(c, events) }, then)
 		return
 	}
-	access.Direct.AwaitCall(ctx, func(c context.Context, done func(any, error)) {
+	actor.AwaitCall(ctx, func(c context.Context, done func(any, error)) {
 		call.store, call.done = s, done
 		// Start the deadline first: the journal may call back, and stop the deadline, before Submit
 		// returns.

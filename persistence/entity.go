@@ -8,7 +8,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
@@ -92,7 +91,7 @@ func (e *entity) start(ctx *actor.Context) error {
 	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}
-	access.Direct.AwaitCall(ctx, begin, func(r *recovered, err error) { e.recovered(ctx, r, err) })
+	actor.AwaitCall(ctx, begin, func(r *recovered, err error) { e.recovered(ctx, r, err) })
 	return nil
 }
 

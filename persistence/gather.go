@@ -296,7 +296,7 @@ func (g *gathering) await(ctx *actor.Context, record *relay.Step, then func()) {
 	access.Turn(ctx).WaitsIn(loadshed.InJournal)
 	index := len(g.waiting)
 	wait := func(_ context.Context, done func(any, error)) { g.waiting = append(g.waiting, done) }
-	access.Direct.AwaitCall(ctx, wait, func(_ any, err error) {
+	actor.AwaitCall(ctx, wait, func(_ any, err error) {
 		if err == nil {
 			then()
 			return

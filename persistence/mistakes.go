@@ -170,7 +170,7 @@ func checkReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan) {
 		return
 	}
 	access.Turn(ctx).LeaveOpen()
-	if _, asked := access.Direct.AskDeadline(sender); asked && !p.answers() {
+	if _, asked := actor.AskDeadline(sender); asked && !p.answers() {
 		mistakes.ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
 	}
 }

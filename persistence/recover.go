@@ -29,7 +29,7 @@ type recoveryTask struct {
 	prefetch prefetch.Request
 }
 
-// beginRecovery starts a recovery without blocking, as access.Direct.AwaitCall requires. Once a permit is
+// beginRecovery starts a recovery without blocking, as actor.AwaitCall requires. Once a permit is
 // free, the recovery runs on another goroutine and passes its result to done. If there is an error,
 // the result may be nil.
 func (s *storage) beginRecovery(ctx context.Context, done func(*recovered, error)) {

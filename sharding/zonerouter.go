@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/gossip"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/zones/crossing"
@@ -151,7 +150,7 @@ func (z *zoneRouter) pass(zone string, entrance membership.Node, err error, m ho
 // later messages don't overtake m through another entrance. The caller must hold z.mu.
 func (z *zoneRouter) enter(slot zoneSlot, m host.Message) (membership.Node, error) {
 	entrance, err := z.entrance(slot)
-	if _, asks := access.Direct.AskDeadline(m.From); !asks && entrance != (membership.Node{}) {
+	if _, asks := actor.AskDeadline(m.From); !asks && entrance != (membership.Node{}) {
 		z.toldAt[slot] = z.sys.Clock().Now()
 	}
 	return entrance, err

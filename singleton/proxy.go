@@ -241,7 +241,7 @@ func (p *proxy) accept(ctx *actor.Context, e envelope) {
 // hasLiveMessages reports whether the buffer holds anything but asks that have timed out.
 func (p *proxy) hasLiveMessages(now time.Time) bool {
 	return slices.ContainsFunc(p.buffer.Messages(), func(e envelope) bool {
-		deadline, isAsk := access.Direct.AskDeadline(e.from)
+		deadline, isAsk := actor.AskDeadline(e.from)
 		return !isAsk || now.Before(deadline)
 	})
 }

@@ -97,7 +97,7 @@ func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	access.Turn(ctx).Release()
 	if retry := t.session.capacityLatch(); retry != nil {
 		t.holding = &heldMessage{msg, ref.PeekSender(ctx)}
-		access.Direct.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
+		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			retry.Notify(func() { done(struct{}{}, nil) })
 		}, func(struct{}, error) {
 			t.holding = nil

@@ -27,7 +27,7 @@ func (s *watcher) PreStart(ctx *actor.Context) error {
 // last messages.
 func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
-		access.Direct.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
+		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			afterFlush(s.session.replyTunnels(), func() { done(struct{}{}, nil) })
 		}, func(struct{}, error) {
 			s.session.watchEnded(s.number)

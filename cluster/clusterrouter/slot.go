@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -90,7 +89,7 @@ func (s *slot) retire(ctx *actor.Context) {
 		ctx.Stop(ctx.Self())
 		return
 	}
-	access.Direct.AwaitCall(ctx, func(_ context.Context, done func(any, error)) {
+	actor.AwaitCall(ctx, func(_ context.Context, done func(any, error)) {
 		flush := ctx.System().Promise(maxFlush, done)
 		s.flush = &flush
 		if err := s.routee.Offer(actor.Identify{}, flush); err != nil {

@@ -23,7 +23,7 @@ type Gatherer interface {
 	IsOpen() bool
 	// Takes reports whether the actor wants msg now. Otherwise msg remains the next message.
 	Takes(msg any) bool
-	// Awaits returns how many calls of access.Direct.AwaitCall belong to the gathering.
+	// Awaits returns how many calls of actor.AwaitCall belong to the gathering.
 	Awaits() int
 	// FailLater is called if a handler fails with err. The gatherer must close, and fail the actor
 	// with err once the earlier messages are finished.

@@ -109,7 +109,7 @@ func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Reservation, f
 		return a.take(&a.large, s, int64(c.LargeBufferMax))
 	}
 	p, fits := a.take(&a.ordinary, s, buffered)
-	if _, isAsk := access.Direct.AskDeadline(from); !fits && isAsk {
+	if _, isAsk := actor.AskDeadline(from); !fits && isAsk {
 		return a.take(&a.asks, s, buffered/4)
 	}
 	return p, fits

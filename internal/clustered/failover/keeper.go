@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
@@ -54,7 +53,7 @@ type Kept[T any] struct {
 // from this node, or if too many asks are kept already.
 func (k *Keeper[T]) Keep(m T, kind Kind, ask actor.PID, to *Peer) *Kept[T] {
 	ps := to.peers
-	if _, isAsk := access.Direct.AskDeadline(ask); !isAsk || ps.kept.Load() >= maxKept {
+	if _, isAsk := actor.AskDeadline(ask); !isAsk || ps.kept.Load() >= maxKept {
 		return nil
 	}
 	r := &Kept[T]{Message: m, Kind: kind, keeper: k, ask: ask, peer: to, sentAt: ps.sys.Clock().Now()}

@@ -220,7 +220,7 @@ func (q *Queue[T]) newEntry(m T) entry[T] {
 		msg, from := m.Parts()
 		plain, _ := wire.Untrace(msg)
 		e.bytes = q.account.SizeOf(plain)
-		_, e.ask = access.Direct.AskDeadline(from)
+		_, e.ask = actor.AskDeadline(from)
 	}
 	return e
 }

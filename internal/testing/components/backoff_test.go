@@ -286,7 +286,7 @@ func TestABriefOutageDoesNotEndLoadShedding(t *testing.T) {
 
 func TestDeclarationsKeepTheBackoffForAsksShort(t *testing.T) {
 	low, flat := actor.Backoff{Max: 10 * time.Millisecond}, actor.Supervise{MinBackoffForAsks: true}
-	combined, err := access.Direct.Options(flat, actor.StashMax(10))
+	combined, err := actor.Options(flat, actor.StashMax(10))
 	require.NoError(t, err)
 	for name, c := range map[string]struct {
 		fragile

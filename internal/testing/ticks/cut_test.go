@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // onRequest returns programs that call start once, just before the move.
@@ -42,7 +41,7 @@ var callers = map[string]caller{
 		actor.GoWith(ctx, actor.WorkOptions{}, untilDone, then)
 	},
 	"AwaitCall that ignores its context": func(ctx *actor.Context, then func(struct{}, error)) {
-		access.Direct.AwaitCall(ctx, func(context.Context, func(struct{}, error)) {}, then)
+		actor.AwaitCall(ctx, func(context.Context, func(struct{}, error)) {}, then)
 	},
 	"AskAsThen": func(ctx *actor.Context, then func(struct{}, error)) {
 		silent, _ := ctx.Spawn("", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
@@ -101,7 +100,7 @@ func TestCallbacksThatAlwaysStartACallSeeNineFurtherErrors(t *testing.T) {
 func TestACallThatStartsAfterErrMovedIsNotBegun(t *testing.T) {
 	leave(t, withEachCaller(func(s *subject, ctx *actor.Context, call caller) {
 		call(ctx, s.callback(func(error) {
-			access.Direct.AwaitCall(ctx, func(context.Context, func(struct{}, error)) { s.Flushed = true }, s.callback(func(error) {}))
+			actor.AwaitCall(ctx, func(context.Context, func(struct{}, error)) { s.Flushed = true }, s.callback(func(error) {}))
 		}))
 	}), func(t *testing.T, got moved) { require.Equal(t, books{Started: true, Answered: 2, Cut: 2}, got.books) })
 }

@@ -59,7 +59,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		return from
 	}
 	now := r.sys.Clock().Now()
-	deadline, known := access.Direct.AskDeadline(from)
+	deadline, known := actor.AskDeadline(from)
 	if !known {
 		deadline = now.Add(maxReplyWait)
 	}

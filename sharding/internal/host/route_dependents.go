@@ -5,7 +5,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
@@ -58,7 +57,7 @@ func (r *route) takeUpToLocked(match func(Message) bool) []Message {
 // in passedAsks.
 func (r *route) relayAnswerLocked(ask actor.PID) actor.PID {
 	r.passedAsks++
-	deadline, _ := access.Direct.AskDeadline(ask)
+	deadline, _ := actor.AskDeadline(ask)
 	promise := r.sys.Promise(max(deadline.Sub(r.now()), time.Millisecond), func(answer any, err error) {
 		if err != nil {
 			answer = actor.Failure{Err: err}

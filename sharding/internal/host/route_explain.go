@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // RouteState describes the route of a shard.
@@ -62,7 +61,7 @@ func (r *route) takeLateAsks(before time.Time, noHome error) (late []refusal) {
 	defer r.mu.Unlock()
 	expires := func(before time.Time) func(Message) bool {
 		return func(m Message) bool {
-			deadline, known := access.Direct.AskDeadline(m.From)
+			deadline, known := actor.AskDeadline(m.From)
 			return known && !m.From.IsLocal() && deadline.Before(before)
 		}
 	}
