@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os"
 	"reflect"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/gossip/memberdata"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/remote"
@@ -190,8 +192,8 @@ func (s Settings) readSecretVariable() error {
 	return nil
 }
 
-// complete fills in a service's defaults, calls o.Configure, and validates the Store and HTTP
-// settings.
+// complete fills in a service's defaults, calls o.Configure, and validates the settings that
+// are used before the cluster starts.
 func (s Settings) complete(o Sources) error {
 	if s.Cluster.Remote.Listen == "" {
 		fallback := clusterListenDefault
@@ -210,6 +212,15 @@ func (s Settings) complete(o Sources) error {
 	}
 	if err := s.HTTP.Validate(); err != nil {
 		return fmt.Errorf("HTTP: %w", err)
+	}
+	// The store records the first seed as its owner, and would then refuse the corrected address.
+	for _, seed := range s.Cluster.Seeds {
+		if _, err := netip.ParseAddrPort(seed); err == nil {
+			continue // the cluster accepts any spelling of an IP address
+		}
+		if err := memberdata.ValidAddr(seed); err != nil {
+			return fmt.Errorf("Seeds: %w", err)
+		}
 	}
 	return s.checkDiscovery()
 }

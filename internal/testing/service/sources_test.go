@@ -145,6 +145,26 @@ func TestTheNextFlagNeverBecomesTheNameOfTheStore(t *testing.T) {
 	require.ErrorContains(t, err, "-data has no value")
 }
 
+// The first seed names the store's owner, so a store that was opened for a mistyped seed would
+// refuse the corrected command.
+func TestAMistypedSeedOpensNoStore(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "bank.db")
+	options := troupe.Options{Args: anywhere("-data", file, "-seeds", "localhost"), Drivers: []persistence.Driver{unopenedStore{t: t}}}
+	err := troupe.Run(t.Context(), "bank", options, func(*troupe.Node) error { return errSeen })
+	require.ErrorContains(t, err, `address "localhost": want host:port`)
+}
+
+// unopenedStore is a driver that fails the test if the node opens a store.
+type unopenedStore struct {
+	anyStore
+	t *testing.T
+}
+
+func (s unopenedStore) OpenStore(_ context.Context, at persistence.Location) (persistence.DurableStore, error) {
+	s.t.Errorf("the store was opened for the owner %q", at.Owner)
+	return nil, errSeen
+}
+
 func TestTheNodeKeepsDoubtfulSettingsAndLogsWarnings(t *testing.T) {
 	t.Setenv("troupe_cluster_name", "other")
 	logs := testkit.NewLogs(t)
