@@ -59,7 +59,7 @@ func resultLost(cause *failure) error { return fmt.Errorf("%w: %s", ErrResultLos
 var errTooLarge = codec.NewError("troupe.saga.TooLarge", "too large")
 
 // lastActionInDoubt explains to an operator why a saga is parked instead of being compensated.
-const lastActionInDoubt = "the last step may have taken effect, and has no Compensate function; " +
+const lastActionInDoubt = "the last step may have taken effect, and had no Compensate function when the saga began; " +
 	"retry the saga, skip the step if it has taken effect, or compensate the saga if it hasn't"
 
 // Permanent wraps err to declare that the call was refused, and must not be retried because it would
