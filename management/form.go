@@ -74,7 +74,10 @@ func readBody(r *http.Request, isMessage bool) (url.Values, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the body can't be read: %w", err)
 	}
-	text := bytes.TrimSpace(setting.DecodeText(body))
+	if body, err = setting.DecodeText(body); err != nil {
+		return nil, fmt.Errorf("the body can't be read: %w", err)
+	}
+	text := bytes.TrimSpace(body)
 	if len(text) == 0 {
 		return nil, nil
 	}

@@ -85,3 +85,30 @@ func TestKeyFilesAreReadInEachEncoding(t *testing.T) {
 	require.NoError(t, os.WriteFile(revocations, block.Bytes, 0o600))
 	t.Run("a revocation list in binary DER", test)
 }
+
+// Users join files with cat, so each part keeps the encoding in which it was saved.
+func TestNoListOfAJoinedRevocationFileIsIgnored(t *testing.T) {
+	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	joined := filepath.Join(t.TempDir(), "revoked")
+	for first, encodeFirst := range textfile.Encodings() {
+		for second, encodeSecond := range textfile.Encodings() {
+			// An appended part of odd length is damaged UTF-16, and one of even length is not.
+			for _, padding := range []string{"", "\n"} {
+				a, b := ca.Revoke(ca.Issue().Leaf), ca.Revoke(ca.Issue().Leaf)
+				content := append(encodeFirst(string(a)), encodeSecond(string(b)+padding)...)
+				require.NoError(t, os.WriteFile(joined, content, 0o600))
+				keys, err := LoadKeys(dir.Files())
+				require.NoError(t, err)
+				err = keys.SetRevocationList(joined)
+				if first == second || err == nil {
+					require.NoError(t, err, first)
+					require.Len(t, concurrent.Load(&keys.loaded).revoked, 2, "%s, then %s", first, second)
+				} else {
+					require.ErrorContains(t, err, "save it as UTF-8", "%s, then %s", first, second)
+				}
+			}
+		}
+	}
+}

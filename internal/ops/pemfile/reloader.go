@@ -69,7 +69,7 @@ func (r *Reloader[T]) reload() error {
 
 func (r *Reloader[T]) read() (contents [][]byte, _ error) {
 	for _, path := range r.paths {
-		content, err := setting.ReadText(path, setting.FileMax)
+		content, err := read(path, setting.FileMax)
 		if err != nil {
 			return nil, err
 		}

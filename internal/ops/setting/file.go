@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -22,15 +23,26 @@ const FileMax = 1 << 20
 // multiple of 1 MiB. Each error is an [fs.PathError].
 func ReadText(path string, limit int) ([]byte, error) {
 	content, err := readBytes(path, limit)
-	return DecodeText(content), err
+	if err != nil {
+		return nil, err
+	}
+	if content, err = DecodeText(content); err != nil {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return content, nil
 }
 
 // DecodeText returns text as UTF-8 without a byte order mark. Some editors and shells on Windows
 // write that mark, or use UTF-16. Text without a mark is returned unchanged, even if it isn't valid
-// UTF-8, because replacing the invalid bytes would silently change a password or a name.
-func DecodeText(text []byte) []byte {
-	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), text) // these decoders never fail
-	return decoded
+// UTF-8, because replacing the invalid bytes would silently change a password or a name. For
+// the same reason, damaged UTF-16 is an error.
+func DecodeText(text []byte) ([]byte, error) {
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	// The decoder never fails. It writes the replacement character where its input is invalid.
+	if bytes.Contains(decoded, []byte("\uFFFD")) && !bytes.Contains(text, []byte("\uFFFD")) {
+		return nil, errors.New("the text begins as UTF-16, but is damaged or continues in another encoding; save it as UTF-8")
+	}
+	return decoded, nil
 }
 
 func readBytes(path string, limit int) ([]byte, error) {

@@ -91,6 +91,21 @@ func TestATokenIsReadInEachEncoding(t *testing.T) {
 
 func TestTextWithoutAByteOrderMarkKeepsItsBytes(t *testing.T) {
 	for _, text := range []string{"", "a", "s\xe9same", "0\x82\x01\x00\xff\xfe"} {
-		require.Equal(t, text, string(DecodeText([]byte(text))))
+		decoded, err := DecodeText([]byte(text))
+		require.NoError(t, err)
+		require.Equal(t, text, string(decoded))
+	}
+}
+
+func TestDamagedUTF16IsRefused(t *testing.T) {
+	for name, content := range map[string]string{
+		"a line break appended in UTF-8": "\xff\xfea\x00\n",
+		"half of a surrogate pair":       "\xff\xfe\x3d\xd8a\x00",
+	} {
+		file := filepath.Join(t.TempDir(), "token")
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		_, err := ReadToken(file)
+		require.ErrorContains(t, err, "save it as UTF-8", name)
+		require.ErrorContains(t, err, file, name)
 	}
 }

@@ -2,11 +2,23 @@ package textfile
 
 import (
 	"encoding/binary"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
 )
+
+// Encodings returns a function for each encoding in which users save text, by the encoding's name.
+func Encodings() map[string]func(text string) []byte {
+	return map[string]func(string) []byte{
+		"UTF-8":                        func(s string) []byte { return []byte(s) },
+		"UTF-8 with a byte order mark": func(s string) []byte { return []byte("\uFEFF" + s) },
+		"UTF-16LE":                     func(s string) []byte { return toUTF16(binary.LittleEndian, s) },
+		"UTF-16BE":                     func(s string) []byte { return toUTF16(binary.BigEndian, s) },
+	}
+}
 
 // InEachEncoding runs test as a subtest for each encoding. Before each run, it converts the files,
 // which must contain UTF-8, to that encoding, with the line endings of Windows.
@@ -20,21 +32,14 @@ func InEachEncoding(t *testing.T, test func(t *testing.T), files ...string) {
 		}
 		texts[i] = strings.ReplaceAll(string(content), "\n", "\r\n")
 	}
-	for _, encoding := range []struct {
-		name   string
-		encode func(string) []byte
-	}{
-		{"UTF-8", func(s string) []byte { return []byte(s) }},
-		{"UTF-8 with a byte order mark", func(s string) []byte { return []byte("\uFEFF" + s) }},
-		{"UTF-16LE", func(s string) []byte { return toUTF16(binary.LittleEndian, s) }},
-		{"UTF-16BE", func(s string) []byte { return toUTF16(binary.BigEndian, s) }},
-	} {
+	encodings := Encodings()
+	for _, name := range slices.Sorted(maps.Keys(encodings)) {
 		for i, file := range files {
-			if err := os.WriteFile(file, encoding.encode(texts[i]), 0o600); err != nil {
+			if err := os.WriteFile(file, encodings[name](texts[i]), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
-		t.Run(encoding.name, test)
+		t.Run(name, test)
 	}
 }
 
