@@ -7,7 +7,7 @@ require (
 	github.com/dustin/go-humanize v1.1.0
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109172635-f96d076cebe5
+	github.com/troupe-go/troupe v0.0.0-20270109190602-6d3dd846b16d
 	go.uber.org/goleak v1.3.0
 	golang.org/x/sync v0.25.0
 )

@@ -6,7 +6,7 @@ require (
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109172635-f96d076cebe5
+	github.com/troupe-go/troupe v0.0.0-20270109190602-6d3dd846b16d
 	go.uber.org/goleak v1.3.0
 )
 
