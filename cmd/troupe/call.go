@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/pemfile"
 	"github.com/troupe-go/troupe/internal/ops/redact"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
@@ -74,7 +75,7 @@ func newCall(sh shell, o options) (*call, error) {
 
 // readKeyPair reads a PEM file that contains both a certificate and its private key.
 func readKeyPair(path string) (tls.Certificate, error) {
-	text, err := setting.ReadText(path, setting.FileMax)
+	text, err := pemfile.ReadAtMost(path, setting.FileMax)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -54,3 +54,13 @@ func TestTheTokenAndTheCertificateAreReadInEachEncoding(t *testing.T) {
 		require.Equal(t, "from the file", c.token)
 	}, cert, flags.tokenFile)
 }
+
+func TestTheCertificateAndItsKeyMayBeJoinedFiles(t *testing.T) {
+	issued, dir := testca.New().Issue(), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Show(issued))
+	cert, key, _ := dir.Files()
+	textfile.Join(t, cert, cert, key)
+	pair, err := readKeyPair(cert)
+	require.NoError(t, err)
+	require.Equal(t, issued.Certificate, pair.Certificate)
+}

@@ -35,3 +35,17 @@ func TestTheErrorForAnOversizedFileOmitsItsPath(t *testing.T) {
 	require.ErrorContains(t, err, "4 MiB")
 	require.NotContains(t, err.Error(), "s3cr3t")
 }
+
+func TestEachPartOfAJoinedPEMFileIsRead(t *testing.T) {
+	ca, dir := testca.New(), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	cert, key, authorities := dir.Files()
+	textfile.Join(t, authorities, key, authorities)
+	textfile.Join(t, cert, cert, key)
+	p := tlsParameters{authorities: authorities, certificate: cert}
+	config, err := p.config(nil)
+	require.NoError(t, err)
+	require.True(t, ca.Pool().Equal(config.RootCAs))
+	require.NoError(t, p.checkFiles())
+}

@@ -3,7 +3,9 @@ package pemfile
 import (
 	"bytes"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
@@ -14,12 +16,15 @@ const fileMax = 256 << 20
 
 // Read reads a PEM file, or a revocation list in the binary format DER. It leaves DER unchanged,
 // because the first byte of that format can't begin a byte order mark.
-func Read(path string) ([]byte, error) { return read(path, fileMax) }
+func Read(path string) ([]byte, error) { return ReadAtMost(path, fileMax) }
 
-// read also accepts PEM files that were joined, as with cat. Package pem would skip every block that
-// follows a second byte order mark or has another encoding than the first, and so silently drop an
-// authority or a revocation list.
-func read(path string, limit int) ([]byte, error) {
+// ReadAtMost is like [Read], but fails if the file has more than limit bytes. Each error is an
+// [fs.PathError].
+//
+// Both functions accept PEM files that were joined, as with cat. Package pem would skip every block
+// that follows a second byte order mark or has another encoding than the first, and so silently drop
+// an authority or a revocation list.
+func ReadAtMost(path string, limit int) ([]byte, error) {
 	text, err := setting.ReadText(path, limit)
 	if err != nil {
 		return nil, err
@@ -28,7 +33,8 @@ func read(path string, limit int) ([]byte, error) {
 	// UTF-16, and UTF-16 with the other byte order.
 	for _, garbled := range []string{"B\x00E\x00G\x00I\x00N", "\u2d2d\u2d2d", "\u2d00\u2d00"} {
 		if bytes.Contains(text, []byte(garbled)) {
-			return nil, fmt.Errorf("%s has PEM blocks in different encodings, or in UTF-16 without a byte order mark; save it as UTF-8", path)
+			mixed := errors.New("it has PEM blocks in different encodings, or in UTF-16 without a byte order mark; save it as UTF-8")
+			return nil, &fs.PathError{Op: "read", Path: path, Err: mixed}
 		}
 	}
 	return bytes.ReplaceAll(text, []byte("\uFEFF-----BEGIN"), []byte("-----BEGIN")), nil

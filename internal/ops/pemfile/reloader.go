@@ -69,7 +69,7 @@ func (r *Reloader[T]) reload() error {
 
 func (r *Reloader[T]) read() (contents [][]byte, _ error) {
 	for _, path := range r.paths {
-		content, err := read(path, setting.FileMax)
+		content, err := ReadAtMost(path, setting.FileMax)
 		if err != nil {
 			return nil, err
 		}

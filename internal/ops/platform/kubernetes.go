@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/troupe-go/troupe/internal/ops/pemfile"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
@@ -117,9 +118,14 @@ func (k *Kubernetes) Check() error {
 func (k *Kubernetes) file(name string) (string, error) {
 	text, err := setting.ReadToken(k.path(name))
 	if err != nil {
-		return "", fmt.Errorf("%w: this needs a pod whose service account is mounted", err)
+		return "", explainAccount(err)
 	}
 	return text, nil
+}
+
+// explainAccount adds the likely cause to an error from reading a file of the service account.
+func explainAccount(err error) error {
+	return fmt.Errorf("%w: this needs a pod whose service account is mounted", err)
 }
 
 func (k *Kubernetes) path(name string) string {
@@ -131,11 +137,11 @@ func (k *Kubernetes) path(name string) string {
 func (k *Kubernetes) trusted() (*Client, error) {
 	authority, transport := "", k.Transport
 	if transport == nil {
-		text, err := k.file("ca.crt")
+		text, err := pemfile.ReadAtMost(k.path("ca.crt"), setting.FileMax)
 		if err != nil {
-			return nil, err
+			return nil, explainAccount(err)
 		}
-		authority = text
+		authority = string(text)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/testing/testca"
+	"github.com/troupe-go/troupe/internal/testing/textfile"
 )
 
 func TestTheAddressOfTheKubernetesAPIIsFound(t *testing.T) {
@@ -78,4 +80,17 @@ func TestKubernetesRetriesTemporaryFailures(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnAuthorityInTheSecondPartOfAJoinedFileIsRead(t *testing.T) {
+	account, dir := t.TempDir(), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(testca.New()))
+	_, _, authority := dir.Files()
+	token := filepath.Join(account, "token")
+	require.NoError(t, os.WriteFile(token, []byte("t\n"), 0o600))
+	// The first part has no certificate, so Check fails unless it finds the one in the second part.
+	textfile.Join(t, filepath.Join(account, "ca.crt"), token, authority)
+	k := &platform.Kubernetes{Account: account}
+	defer k.Close()
+	require.NoError(t, k.Check())
 }

@@ -43,6 +43,23 @@ func InEachEncoding(t *testing.T, test func(t *testing.T), files ...string) {
 	}
 }
 
+// Join writes the contents of the parts, which are files, to the file at path. Each part begins with
+// a byte order mark, as after cat has joined files that were saved on Windows.
+func Join(t *testing.T, path string, parts ...string) {
+	t.Helper()
+	var joined []byte
+	for _, part := range parts {
+		content, err := os.ReadFile(part)
+		if err != nil {
+			t.Fatal(err)
+		}
+		joined = append(append(joined, "\uFEFF"...), content...)
+	}
+	if err := os.WriteFile(path, joined, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func toUTF16(order binary.AppendByteOrder, s string) (b []byte) {
 	for _, unit := range utf16.Encode([]rune("\uFEFF" + s)) {
 		b = order.AppendUint16(b, unit)
