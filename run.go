@@ -127,7 +127,7 @@ func printOpenAPI(describe func() ([]byte, error)) error {
 // servers, and joins the cluster.
 type process struct {
 	settings *Settings
-	asked    service.Invocation // its warnings are kept until there is a logger
+	asked    service.Invocation // holds the warnings about the settings, which open logs
 	setup    func(*Node) error
 	storage  *service.Storage
 	// Wrapper that delays the search for the cluster until setup has succeeded; nil if
