@@ -79,6 +79,9 @@ func readKeyPair(path string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
+	if _, err := pemfile.Blocks(text); err != nil {
+		return tls.Certificate{}, fmt.Errorf("%s: %w", path, err)
+	}
 	return tls.X509KeyPair(text, text)
 }
 

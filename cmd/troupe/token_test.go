@@ -64,3 +64,14 @@ func TestTheCertificateAndItsKeyMayBeJoinedFiles(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, issued.Certificate, pair.Certificate)
 }
+
+func TestACertificateFileWithADamagedBlockIsRefused(t *testing.T) {
+	dir := testca.Dir(t.TempDir())
+	require.NoError(t, dir.Show(testca.New().Issue()))
+	cert, key, _ := dir.Files()
+	intermediate := filepath.Join(t.TempDir(), "intermediate")
+	require.NoError(t, os.WriteFile(intermediate, []byte("-----BEGIN CERTIFICATE-----\nMIIB"), 0o600))
+	textfile.Join(t, cert, cert, key, intermediate)
+	_, err := readKeyPair(cert)
+	require.ErrorContains(t, err, "only 2 of its 3 PEM blocks")
+}

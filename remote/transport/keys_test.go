@@ -4,6 +4,7 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -110,5 +111,44 @@ func TestNoListOfAJoinedRevocationFileIsIgnored(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Each of these files has a second list that package pem or x509 would skip without an error.
+func TestARevocationFileWithAHiddenListIsRefused(t *testing.T) {
+	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	a, b := string(ca.Revoke(ca.Issue().Leaf)), string(ca.Revoke(ca.Issue().Leaf))
+	der := func(list string) string {
+		block, _ := pem.Decode([]byte(list))
+		return string(block.Bytes)
+	}
+	for _, c := range []struct{ title, content, want string }{
+		{"behind a comment", a + "# end" + b, "start of a line"},
+		{"behind two byte order marks", a + "\uFEFF\uFEFF" + b, "start of a line"},
+		{"without a line break", strings.TrimSpace(a) + b, "start of a line"},
+		{"indented", a + strings.ReplaceAll("  "+b, "\n", "\n  "), "start of a line"},
+		{"DER after DER", der(a) + der(b), "convert"},
+		{"DER after PEM", a + der(b), "convert"},
+		{"PEM after DER", der(a) + "\n" + b, "convert"},
+		// These files hide nothing, or only what their author has commented out.
+		{"commented out", a + strings.ReplaceAll("# "+b, "\n", "\n# "), ""},
+		{"PEM with a terminating zero", a + "\x00", ""},
+		{"DER with a line break", der(a) + "\r\n", ""},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "revoked")
+			require.NoError(t, os.WriteFile(file, []byte(c.content), 0o600))
+			keys, err := LoadKeys(dir.Files())
+			require.NoError(t, err)
+			err = keys.SetRevocationList(file)
+			if c.want != "" {
+				require.ErrorContains(t, err, c.want)
+				return
+			}
+			require.NoError(t, err)
+			require.Len(t, concurrent.Load(&keys.loaded).revoked, 1)
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/x509"
 	"encoding/pem"
@@ -48,6 +49,10 @@ func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]s
 		if err != nil {
 			failure = cmp.Or(failure, err)
 			continue
+		}
+		// The parser ignores whatever follows the list, which may be another one.
+		if rest := block.Bytes[len(list.Raw):]; len(bytes.Trim(rest, " \t\r\n\x00")) > 0 {
+			failure = cmp.Or(failure, errors.New("more data follows a list in the format DER; convert each list to PEM before you join them"))
 		}
 		for _, e := range list.RevokedCertificateEntries {
 			revoked[serial{string(list.RawIssuer), e.SerialNumber.String()}] = struct{}{}

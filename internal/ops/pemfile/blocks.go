@@ -40,21 +40,34 @@ func ReadAtMost(path string, limit int) ([]byte, error) {
 	return bytes.ReplaceAll(text, []byte("\uFEFF-----BEGIN"), []byte("-----BEGIN")), nil
 }
 
-// Blocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
-// off, which would silently drop an authority or a revocation list; here that is an error,
-// which is returned together with the readable blocks.
+// Blocks returns the blocks of a PEM file. Package pem skips a block that is damaged, is cut off or
+// doesn't begin at the start of a line, and it skips binary data such as DER. That would silently drop
+// an authority or a revocation list; here it is an error, which is returned together with the
+// readable blocks. A file that has no PEM blocks at all is not an error.
 func Blocks(b []byte) (all []*pem.Block, err error) {
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		all = append(all, block)
 	}
-	begun := 0
-	for line := range bytes.Lines(b) {
-		if bytes.HasPrefix(line, []byte("-----BEGIN")) {
-			begun++
-		}
-	}
-	if begun > len(all) {
-		return all, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written", len(all), begun)
+	// A block that is cut off has no last line, and one that was joined to other text has no first line.
+	written := max(countLines(b, "-----BEGIN"), countLines(b, "-----END"))
+	// Text has no characters below the tab, but DER does. Programs in C may end a text with a zero.
+	isBinary := bytes.ContainsFunc(bytes.TrimRight(b, "\x00"), func(r rune) bool { return r < '\t' })
+	switch {
+	case written > 0 && isBinary:
+		return all, errors.New("it has both PEM blocks and binary data; convert each of its parts to PEM")
+	case written > len(all):
+		return all, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written; "+
+			"check that each block is complete, and begins at the start of a line", len(all), written)
 	}
 	return all, nil
+}
+
+// countLines returns the number of lines in text that begin with prefix, even if they are indented.
+func countLines(text []byte, prefix string) (n int) {
+	for line := range bytes.Lines(text) {
+		if bytes.HasPrefix(bytes.TrimSpace(line), []byte(prefix)) {
+			n++
+		}
+	}
+	return n
 }
