@@ -10,10 +10,10 @@ import (
 // Troupe's modules share internal packages and unstated assumptions, so a program must take all of
 // them from one release. Two checks enforce that.
 
-// ModulesMustBeRelease011 makes the compiler refuse a program that mixes releases. Each of Troupe's
+// ModulesMustBeRelease012 makes the compiler refuse a program that mixes releases. Each of Troupe's
 // other modules refers to this constant, and each release renames it. The compiler's error then
 // names the release that the other module belongs to.
-const ModulesMustBeRelease011 = true
+const ModulesMustBeRelease012 = true
 
 // release010Time is the time of the commit of release 0.10, as a pseudo-version spells it. Modules
 // up to that release lack the reference to the constant above, so [CheckModules] recognises them by
