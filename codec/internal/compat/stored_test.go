@@ -98,7 +98,7 @@ func TestTheLegacyDialectIsTheEncodingOfRelease01(t *testing.T) {
 func TestPayloadsSinceRelease02AreReadAndWrittenUnchanged(t *testing.T) {
 	sys := sampleSystem(t)
 	var all []stored
-	for _, release := range []string{"4eae7729", "f84e88ae", "d0304d9a", "80b18fb0", "106eff7b", "f7cd8fd4", "b0a4a272", "62097386", "bbcdf39b"} {
+	for _, release := range []string{"4eae7729", "f84e88ae", "d0304d9a", "80b18fb0", "106eff7b", "f7cd8fd4", "b0a4a272", "62097386", "bbcdf39b", "02d80a11e"} {
 		all = append(all, storedBy(t, sys, release)...)
 	}
 	for _, s := range all {
