@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 )
 
-func TestVariablesThatRelease010AcceptsAreOnlyWarnings(t *testing.T) {
+func TestVariablesThatRunningDeploymentsMayHaveAreOnlyWarnings(t *testing.T) {
 	var fromFile, quorum Config
 	fromFile.Management.Token, quorum.Cluster.Downing = randomText, downing.StaticQuorum{Size: 2}
 	token := write(t, "token", randomText)

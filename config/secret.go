@@ -38,7 +38,7 @@ var unreplaced = regexp.MustCompile(`^\$(?:\{\w+\}|\(\w+\))$`)
 
 // read returns the secret from its file or variable. It doesn't strip a byte order mark, or the
 // line break of a variable. Package remote ignores those characters, but needs the original bytes
-// as well, because nodes of release 0.10 dial with those first.
+// as well, because nodes of release 0.11 dial with those first.
 func (s secret) read(readFile func(path string) (string, error)) (string, error) {
 	switch {
 	case unreplaced.MatchString(setting.Trim(s.given)):

@@ -151,8 +151,8 @@ const maxTypos = 2
 //
 //   - exact is false: the name had surrounding white space, or didn't begin with TROUPE_ in upper
 //     case.
-//   - The name ends in _PORT, or only loosely resembles a setting. A deployment of release 0.10 may
-//     have such variables, so an error would keep a node from starting after an upgrade.
+//   - The name ends in _PORT, or only loosely resembles a setting. Running deployments may have such
+//     variables, so an error would keep a node from starting after an upgrade.
 func (d *decoder) unknownVariable(name string, exact bool) {
 	var names, sections []string
 	for _, s := range d.all() {

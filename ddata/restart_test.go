@@ -168,7 +168,7 @@ func TestTheStoredFormatOfTheOwnerAndTheUsers(t *testing.T) {
 		a := joinOn(t, w, "a:1", store)
 		requireWaitForStores(t, a)
 		require.JSONEq(t, fmt.Sprintf(`{"nodes":[7,8,18446744073709551615],"users":[7,%d]}`, a.Self().UID), string(stored(t, store, "troupe.owners")[1].Value))
-		require.Empty(t, stored(t, store, "data"), "release 0.10 fails at an unknown record among the keys")
+		require.Empty(t, stored(t, store, "data"), "a node fails at an unknown record among the keys")
 
 		_, err = ddata.Start(onlyNode(w, "blog", ""), durable(store))
 		require.ErrorContains(t, err, `belong to the cluster "test"`)

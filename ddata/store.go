@@ -40,6 +40,6 @@ type Store interface {
 }
 
 // ownersData is the namespace in a [Store] that holds an [owner] under each Config.Name, and the
-// records of type [storeUsers]. Releases up to 0.10 neither read nor delete it, whereas they would
-// fail at an unknown record among the keys.
+// records of type [storeUsers]. They are kept apart from the keys, because a node fails at a
+// record among those that it can't decode.
 const ownersData = "troupe.owners"

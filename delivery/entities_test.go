@@ -165,7 +165,7 @@ func TestMistakesWithEntitiesAreErrors(t *testing.T) {
 	})
 }
 
-// A node of release 0.10 that forwards a message of its previous process names its own actor as the sender.
+// The invitation names the current producer as its sender, although an earlier one has sent it.
 func TestAnInvitationOfAnEarlierProducerTakesNoMessagesOfAnotherEntity(t *testing.T) {
 	inOffice(t, func(t *testing.T, o *office) {
 		p, _ := o.producerFor(o.books)

@@ -29,7 +29,6 @@ func TestTheStoredFormOfRememberedCommandsIsStable(t *testing.T) {
 	require.Equal(t, []outcome{{Key: "a"}, o}, commands)
 }
 
-// Release 0.10 ignores the bytes after a record, and reads the notes as the cancellation of reminders.
 func TestTheStoredFormOfRequestsAndNotesIsStable(t *testing.T) {
 	o := outcome{Key: "a", Request: 0x0102030405060708, At: 300}
 	require.Equal(t, "01610000"+"520102030405060708", hex.EncodeToString(o.Append(nil)))

@@ -95,8 +95,6 @@
 //     has published to the topic before that, the stream ends, even if it has missed nothing. A node
 //     remembers its topics in a table of fixed size, so after thousands of topics it may also take
 //     others for them.
-//   - A node of release 0.10 doesn't count its publications, so their loss can go unnoticed. While
-//     such a node is a member, all streams end whenever an unreachable member returns.
 //   - A client's message becomes a publication when the gateway receives it. Streams don't notice
 //     a loss before that. Clients themselves subscribe actors, and have no streams.
 //

@@ -125,10 +125,9 @@ func (r *replicator) isJoining(node directory.Node) bool {
 func (r *replicator) askToPin(ctx *actor.Context, a *announcement, node directory.Node) {
 	actor.AskAsThen(ctx, r.replicatorAt(node), pin{r.self.UID, a.key.Encode(), true, a.subscription}, func(answer any, err error) {
 		_, checked := answer.(talliesChecked)
-		pinned, _ := answer.(bool) // release 0.10 confirms with true
 		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
 		switch {
-		case checked || pinned:
+		case checked:
 			r.pinned(ctx, pinResult{a, node.UID, true})
 		case dropped && letter.Reason == actor.DropDecode:
 			ctx.After(unpinnedGrace, pinResult{a, node.UID, true})
@@ -179,27 +178,21 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 // has arrived, because publications aren't sent to such a node.
 func (r *replicator) pin(ctx *actor.Context, m pin) {
 	key, valid := directory.Decode(m.Key)
-	p, element := r.peers[m.UID], subscribersElement(key)
-	if m.Subscription != 0 {
-		element = streamsElement(key, m.Subscription)
-	}
+	p, element := r.peers[m.UID], streamsElement(key, m.Subscription)
 	if !m.Hold {
 		if p != nil {
 			r.unpin(p, element)
 		}
 		return
 	}
-	accepted := valid && p != nil && r.members.all[m.UID].Reachable
-	if accepted {
-		if _, again := p.pins[element]; !again {
-			r.count(p, element, +1)
-		}
-		p.pins[element] = ctx.Now().Add(pinLasts)
-	}
-	if !accepted || m.Subscription == 0 {
-		ctx.Reply(accepted)
+	if !valid || p == nil || !r.members.all[m.UID].Reachable {
+		ctx.Reply(false)
 		return
 	}
+	if _, again := p.pins[element]; !again {
+		r.count(p, element, +1)
+	}
+	p.pins[element] = ctx.Now().Add(pinLasts)
 	// Let the other node's relay answer. It has then learned of the publications that this node never
 	// sent, which the opening stream ignores, so the stream begins without a gap. The report takes
 	// the route of the replicator's messages, because the relay's may be full of large publications.

@@ -29,7 +29,7 @@ const (
 	kindActor       = "actor"       // an actor of a service, with path and id
 	kindSubscribers = "subscribers" // the node has subscribers of a topic or a group
 	kindStreams     = "streams"     // the node has streams of a topic, with their number as the id
-	kindCounts      = "counts"      // the node counts its publications for streams; 0.10 doesn't
+	kindCounts      = "counts"      // every node has it, or release 0.11 would assume that it counts no publications
 	kindProxy       = "proxy"       // the node has a proxy for an entity type or a singleton
 )
 

@@ -1,7 +1,6 @@
 package receptionist
 
 import (
-	"context"
 	"reflect"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	local "github.com/troupe-go/troupe/actor/receptionist"
-	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
@@ -58,42 +56,5 @@ func TestAStreamOpensBesideANodeThatCannotDecodePins(t *testing.T) {
 		begun := time.Now()
 		testkit.Must(pubsub.Topic[string]("news").Stream(t.Context(), a.System(), pubsub.StreamConfig{})).Close()
 		require.InDelta(t, unpinnedGrace, time.Since(begun), float64(100*time.Millisecond))
-	})
-}
-
-// A member of release 0.10 confirms a pin with true, and neither names itself in a publication's key
-// nor counts its publications.
-func TestBesideRelease010AStreamEndsWhenAMemberWasUnreachable(t *testing.T) {
-	const news = pubsub.Topic[string]("news")
-	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
-		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
-		a, old := w.Open("a:1"), w.Open("old:1")
-		require.NoError(t, Start(a))
-		require.NoError(t, registerTypes(old.System().Registry()))
-		data := testkit.Must(ddata.Start(old, ddata.Config{Name: "receptionist"}))
-		testkit.Must(access.Spawner(old.System()).Spawn(replicatorName, func() actor.Actor {
-			return actor.Func(func(ctx *actor.Context) {
-				if m, ok := ctx.Message().(pin); ok && m.Hold {
-					ctx.Reply(true)
-				}
-			})
-		}))
-		w.AwaitUp(time.Minute)
-		chunk := chunkName("", directory.Node{Addr: "old:1", UID: old.Self().UID}, 0)
-		require.NoError(t, update(data, chunk, func(s elements) elements { return s.Add(presenceElement()) }))
-		time.Sleep(10 * time.Second)
-
-		s := testkit.Must(news.Stream(t.Context(), a.System(), pubsub.StreamConfig{}))
-		key := directory.NewKey(old.System().Registry(), directory.Topic, string(news), reflect.TypeFor[string]())
-		old.System().RefAt("a:1", relayPath).Tell(relay{Key: key.Encode(), Msg: "uncounted"})
-		require.Equal(t, "uncounted", testkit.Must(s.Next(t.Context())))
-
-		w.Cut(old)
-		w.Until("old is unreachable", time.Minute, func() bool { return len(a.State().Unreachable()) > 0 })
-		w.Heal(old)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		_, err := s.Next(ctx)
-		require.ErrorIs(t, err, pubsub.ErrGap)
 	})
 }

@@ -54,7 +54,7 @@ package receptionist
 //     may write it.
 //
 // A cluster that has been updated node by node for long may also carry obsolete keys that begin with
-// "at", because release 0.10 still replicates them. They are ignored.
+// "at". They are ignored.
 //
 // Replication is eventually consistent, but a pubsub.Stream must know when its subscription is in
 // effect. Its node therefore also asks each member directly to pin the subscription for a while

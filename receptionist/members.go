@@ -93,11 +93,6 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 		r.dir.SetMembers(now)
 	}
 	r.advanceAll(ctx)
-	for _, uid := range slices.Sorted(maps.Keys(before.all)) {
-		if !before.all[uid].Reachable && r.members.all[uid].Reachable && r.hasUncountingMember() {
-			r.dir.InterruptAll("member " + before.all[uid].Addr + " was unreachable")
-		}
-	}
 	r.planProbes(ctx)
 	removed := false
 	for uid, member := range before.all { //det:ok a set
@@ -108,18 +103,6 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if removed {
 		r.cleanUp(ctx)
 	}
-}
-
-// hasUncountingMember reports whether a member runs release 0.10, which doesn't count its
-// publications. The only sign of a loss is then that some member was unreachable.
-func (r *replicator) hasUncountingMember() bool {
-	counts, presence := countsElement(), presenceElement()
-	for uid, p := range r.peers { //det:ok only whether there is one counts
-		if _, member := r.members.all[uid]; member && p.counts[presence] > 0 && p.counts[counts] == 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // setSuspects makes subscriber groups and services avoid the nodes that don't answer, seconds before

@@ -72,9 +72,9 @@ func (r *replicator) reportLateTopics() (sent bool) {
 	if m.Topics == nil {
 		return false
 	}
-	counts := countsElement() // release 0.10 doesn't know the message
+	presence := presenceElement()
 	for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
-		if member := r.members.all[uid]; member.Reachable && r.peers[uid].counts[counts] > 0 {
+		if member := r.members.all[uid]; member.Reachable && r.peers[uid].counts[presence] > 0 {
 			r.actorAt(member.Node, relayPath).Tell(m)
 			sent = true
 		}

@@ -30,7 +30,6 @@ func golden(s codec.Scope) []wiretest.Message {
 	tally := directory.Tally{Subscription: 2, Series: 3, Counts: [directory.Slots]uint64{0, 300}, Final: true}
 	const tallyBytes = "02" + "03" + "01" + "02" + "00" + "ac02"
 	return []wiretest.Message{
-		{"troupe.receptionist.Pin.v1", pin{UID: 7, Key: "k", Hold: true}, "83" + "a3554944" + "07" + "a34b6579" + "a16b" + "a4486f6c64" + "c3"},
 		{"troupe.receptionist.Pin.v1", pin{7, "k", true, 2}, "84" + "a3554944" + "07" + "a34b6579" + "a16b" + "a4486f6c64" + "c3" + "ac537562736372697074696f6e" + "02"},
 		{"troupe.receptionist.CountedRelay.v1", countedRelay{Key: "k", Msg: "hi", Stamp: directory.Stamp{Publisher: 7, Tally: tally, Slot: 1}}, "0000000000000007" + "01" + tallyBytes + "016b" + "06737472696e67" + "026869"},
 		{"troupe.receptionist.Tallies.v1", tallies{Publisher: 7, Tallies: []directory.Tally{tally}}, "0000000000000007" + "01" + tallyBytes},

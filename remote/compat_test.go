@@ -18,7 +18,7 @@ import (
 )
 
 // recordings hold the exact bytes that a node sends to another node, and the bytes of the answer.
-// They are the golden bytes of protocol 1, which release 0.10 speaks too, so this release must
+// They are the golden bytes of protocol 1, which release 0.11 speaks too, so this release must
 // understand the former and send the latter.
 var recordings = []struct{ title, said, answered string }{
 	{"ordinary",

@@ -58,7 +58,8 @@
 //     handshake and two frames, each with a fixed layout and at most 4 KiB. Both ends authenticate
 //     on every connection.
 //   - With [Config.Secrets], every transport carries messages in TLS 1.3, unless both nodes have set
-//     [Config.Plaintext], or one of them runs release 0.10. Nobody on the way can bring that about.
+//     [Config.Plaintext], or a transport reports that it encrypts by itself. Nobody on the way can
+//     bring that about.
 //   - The memory for each peer is bounded. Ordinary and control messages use twice
 //     [Config.BufferMax] and [Config.ControlBufferMax], or up to four times while the messages of a
 //     broken connection are encoded again. Large messages use [Config.LargeBufferMax], plus

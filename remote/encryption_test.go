@@ -150,9 +150,9 @@ func TestNobodyOnTheWayCanTurnEncryptionOff(t *testing.T) {
 		}
 	}
 	for title, change := range map[string]func(proto.Kind, []byte) []byte{
-		"the dialer seems to run 0.10":        features(func(f proto.Features) proto.Features { return f &^ proto.FeatureEncryption }),
+		"the dialer seems unable to encrypt":  features(func(f proto.Features) proto.Features { return f &^ proto.FeatureEncryption }),
 		"the dialer seems to want plain text": features(func(f proto.Features) proto.Features { return f | proto.FeaturePlaintext }),
-		"the acceptor seems to run 0.10": func(kind proto.Kind, body []byte) []byte {
+		"the acceptor seems to decline": func(kind proto.Kind, body []byte) []byte {
 			if kind != proto.KindChallenge {
 				return nil
 			}

@@ -126,13 +126,9 @@ func (c *lifelineConn) frame(b []byte) error {
 	if c.established || kind != proto.KindLifeline {
 		return errNoMore // any further frame means that the peer is closing the lifeline
 	}
-	theirs, checked, err := proto.ReadLifeline(body)
+	theirs, err := proto.ReadLifeline(body)
 	if err != nil {
 		return err
-	}
-	if !checked { // the peer would report matching addresses even through a transparent proxy
-		c.report(c, assoc.LifelineDeclined{})
-		return errNoMore
 	}
 	c.established = true
 	c.report(c, assoc.LifelineOpened{Own: c.route, Theirs: theirs})

@@ -26,7 +26,7 @@ type Secret struct {
 	material func() *proto.SecretKeys
 	// trimmed returns the keys derived from the secret after white space and a byte order mark are
 	// removed from its ends. It is nil if there is nothing to remove. A dialer tries the untrimmed
-	// keys first, as nodes of release 0.10 do, so an acceptor must know both forms.
+	// keys first, as nodes of release 0.11 do, so an acceptor must know both forms.
 	trimmed func() *proto.SecretKeys
 }
 

@@ -9,7 +9,7 @@ import (
 // Nodes compare their message types by two fingerprints of their registries. The first is taken
 // when remoting starts, and is part of the node's identity. A service registers its own types after
 // that, in its setup function, so it takes a second one when the setup has ended. The second can't
-// replace the first: nodes of release 0.10 compare both with their own, and a peer may connect while
+// replace the first: nodes of release 0.11 compare both with their own, and a peer may connect while
 // the setup is still running.
 //
 // A dialer sends the second fingerprint in its hello. An acceptor sends it as a reply, after the

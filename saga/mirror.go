@@ -1,41 +1,22 @@
 package saga
 
 import (
-	"fmt"
 	"strings"
 	"time"
 )
 
 // The stored form of a branching saga dates from a time when a cluster could contain nodes of Troupe
-// 0.5, which knew only linear sagas. All events that move a branching saga between steps have kinds of
-// their own. In place of the real steps, the first event lists three "guards", placeholder steps that
-// no application defines, and then the saga's Await steps.
+// 0.5, which knew only linear sagas. All events that move a branching saga between steps therefore have
+// kinds of their own.
 //
-// Releases up to 0.10 also store "mirror" events, which moved a saga through those guards for the
-// benefit of release 0.5. This release skips them in a history, and stores none. It must still store
-// the guards, because release 0.10 computes its mirror events from them.
+// Older histories have two more features for the benefit of that release. Up to 0.11, the first event
+// lists three "guards", placeholder steps that no application defines. Up to 0.10, "mirror" events move
+// the saga through those guards. This release skips both in a history, and stores neither.
 
-const (
-	guards = 3
-	// guardPrefix starts the names of the placeholder steps of a branching saga. The text is stored, so
-	// it must not change.
-	guardPrefix = "(needs Troupe 0.6, don't skip) "
-)
+// guardPrefix starts the names of the guards. The text is stored, so it must not change.
+const guardPrefix = "(needs Troupe 0.6, don't skip) "
 
 func isGuard(step string) bool { return strings.HasPrefix(step, guardPrefix) }
-
-// guardPlan returns the substitute list of steps to store for a branching saga.
-func guardPlan(steps []planned) (plan []planned) {
-	for i := range guards {
-		plan = append(plan, planned{Name: fmt.Sprint(guardPrefix, i), Compensates: true})
-	}
-	for _, s := range steps {
-		if s.Kind == kindSignal {
-			plan = append(plan, planned{Name: s.Name, Kind: kindSignal})
-		}
-	}
-	return plan
-}
 
 // branchingForm converts e to the form in which a branching saga stores it.
 func branchingForm(e event) event {
@@ -43,7 +24,7 @@ func branchingForm(e event) event {
 	case eventStarted:
 		r := *e.Route
 		r.Deadline, e.Until = e.Until, nil
-		e.Route, e.Plan = &r, guardPlan(r.Steps)
+		e.Route, e.Plan = &r, nil
 	case eventParked, eventIncompatible:
 		e.Certain, e.InDoubt = !e.InDoubt, true
 	case eventDone, eventReversed, eventCompensated, eventSkipped:

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -8,6 +9,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// guardPlan returns the substitute list of steps that releases up to 0.11 store for a branching saga.
+func guardPlan(steps []planned) (plan []planned) {
+	for i := range 3 {
+		plan = append(plan, planned{Name: fmt.Sprint(guardPrefix, i), Compensates: true})
+	}
+	for _, s := range steps {
+		if s.Kind == kindSignal {
+			plan = append(plan, planned{Name: s.Name, Kind: kindSignal})
+		}
+	}
+	return plan
+}
 
 // storeMirrors stores the mirror events that release 0.10 adds after each event.
 func (w *walk) storeMirrors() {
@@ -131,8 +145,8 @@ func TestStoredEventsOfRelease05LeaveThePathAlone(t *testing.T) {
 	}
 }
 
-// Release 0.10 finds none of the mirror events that it would have stored, and catches up on them.
-func TestRelease010ContinuesASagaWithoutMirrorEvents(t *testing.T) {
+// A history that releases 0.10 and 0.11 have stored in turns has mirror events in only some places.
+func TestStoredMirrorEventsLeaveThePathAlone(t *testing.T) {
 	steps := []planned{{Name: "a", Compensates: true}, {Name: "nap", Kind: kindSleep}, {Name: "wait", Kind: kindSignal}, {Name: "b", Compensates: true, Chooses: true}}
 	for seed := range uint64(1000) {
 		r := rand.New(rand.NewPCG(seed, 0))

@@ -44,7 +44,7 @@ func TestANewKeeperAdoptsTheNewestReport(t *testing.T) {
 		"two keepers have announced the same revision": {
 			[]*scale{runs(1, 2, 2), runs(1, 3, 3)}, plan{generation{1, 3}, 3, []generation{{1, 2}, {1, 3}}},
 		},
-		"a cluster that release 0.10 has inherited without a stop may still be at revision 0": {
+		"a cluster that has only had rolling updates may still be at revision 0": {
 			[]*scale{runs(0, 3, 3)}, plan{generation{0, 3}, 3, []generation{{0, 3}}},
 		},
 	} {

@@ -80,9 +80,6 @@ func (s *outgoingState) drop(losses *warm.Losses, reason warm.Reason) {
 	if s.delivery != nil && s.delivery.err != nil {
 		reason, cause = warm.ReasonOf(s.delivery.err), s.delivery.err
 	}
-	if reason == warm.OldRelease {
-		cause = nil // the error from 0.10 would wrongly advise the user to register one of Troupe's types
-	}
 	if s.encoded != nil {
 		losses.Add(reason, 1, cause)
 	}

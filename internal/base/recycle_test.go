@@ -60,8 +60,8 @@ func allocatedBy(f func()) uint64 {
 	return slices.Min(all)
 }
 
-// A peer that isn't trusted chooses the pieces, and may never send the last one. Release 0.10
-// appended them to one buffer.
+// A peer that isn't trusted chooses the pieces, and may never send the last one. The simplest
+// alternative appends them to one buffer.
 func TestACollectorAllocatesNoMoreThanAppending(t *testing.T) {
 	// The slack is for the list of chunks, and for the pools' own tables, which have an entry of 128
 	// bytes for each processor.

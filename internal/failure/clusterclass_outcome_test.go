@@ -162,8 +162,8 @@ func TestOfUnmarkedRefusalsOnlyABareDeadLetterIsNotDone(t *testing.T) {
 	}
 }
 
-// Release 0.10 skips one fact after the one that marks the request as handled.
-func TestAPassedOnErrorHasTheSecondFactThatRelease010Skips(t *testing.T) {
+// Release 0.11 skips one fact after the one that marks the request as handled.
+func TestAPassedOnErrorHasTheSecondFactThatRelease011Skips(t *testing.T) {
 	sys := testkit.New(t)
 	passed := ask(t.Context(), spawn(t, sys, "", func(ctx *actor.Context) { ctx.Reply(actor.Failure{Err: actor.ErrOverloaded}) }))
 	sent, err := actor.Failure{Err: passed}.AppendWire(sys.Scope(), nil)

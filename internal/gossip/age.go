@@ -13,7 +13,7 @@ const ageTolerance = 5 * time.Second
 
 // age returns the time since the cluster was formed. Members pass on this duration, so their clocks
 // needn't agree. It is 0, for unknown, if the members that admitted this node knew no age. That is
-// still so under release 0.10 in a cluster that has never stopped since before Troupe recorded ages.
+// so in a cluster that has only had rolling updates since before Troupe recorded ages.
 func (c *Core) age() time.Duration {
 	if c.formed.IsZero() {
 		return 0

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A cluster of release 0.10 may have no age. Both rivals must then decide by their timestamps, even
-// if the known age suggests the opposite.
+// A cluster that has never stopped may have no age. Both rivals must then decide by their timestamps,
+// even if the known age suggests the opposite.
 func TestClustersCompareTheirTimestampsIfAnAgeIsUnknown(t *testing.T) {
 	cluster := func(created int64, formed time.Time) *Core {
 		s := parse(t, "a:up*")

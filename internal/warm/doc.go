@@ -16,8 +16,7 @@ package warm
 // start its actors. That message is small, and its own protocol repeats it. Once an actor may have
 // started, the next host refuses further parts, so an actor never receives an outdated state.
 //
-// Release 0.10 doesn't know parts. It expects the states inside that last message, within the
-// limits InlineMax and InlineTotalMax.
+// A singleton's small state needs no parts, and travels inside that last message; see FitsInline.
 //
 // An Outflow belongs to one entity type or singleton. It drives the timeouts of its deliveries, and
 // measures for how long no state has moved. Timeouts count only the time in which the process ran,

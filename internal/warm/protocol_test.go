@@ -159,17 +159,6 @@ func FuzzAssembly(f *testing.F) {
 	})
 }
 
-func TestOnlyWhatRelease010AcceptsIsKeptInline(t *testing.T) {
-	states := map[string][]byte{"large": make([]byte, InlineMax+1), "z": {1}}
-	for id := range 8 {
-		states[fmt.Sprint(id)] = make([]byte, InlineMax)
-	}
-	require.Equal(t, 2, KeepInline(states))
-	require.Len(t, states, 8)
-	require.NotContains(t, states, "large")
-	require.NotContains(t, states, "7") // the ids count too
-}
-
 func TestAWaitCountsOnlyWhileTheProcessRunsAndNoStateMoves(t *testing.T) {
 	var o Outflow
 	now := time.Unix(1, 0)

@@ -54,7 +54,7 @@ func AppendFailure(b []byte, code uint64, text string) []byte {
 }
 
 // AppendHandled adds to the encoded error in b that a handler has received the request. The second
-// fact is a filler that must stay: release 0.10 skips one fact after FactHandled, and would otherwise
+// fact is a filler that must stay: release 0.11 skips one fact after FactHandled, and would otherwise
 // misread or reject the error.
 func AppendHandled(b []byte) []byte {
 	b = AppendFact(b, FactHandled, nil)

@@ -43,7 +43,7 @@ var networkRules = []rule{
 	{"proof-indirect", false, "let the nodes run on Linux and reach each other directly, or accept the slower failover with -proof-of-death=false", func(f *facts) string {
 		return listed("a proxy, address translation or the operating system prevents proof of death for these members", f.peersWithLifeline(lifeline.Indirect))
 	}},
-	{"proof-declined", false, "turn cluster.proofOfDeath on for all nodes or for none, and finish an update from release 0.10", func(f *facts) string {
+	{"proof-declined", false, "turn cluster.proofOfDeath on for all nodes or for none", func(f *facts) string {
 		return listed("these members decline lifelines, so there can be no proof of their death", f.peersWithLifeline(lifeline.Declined))
 	}},
 }

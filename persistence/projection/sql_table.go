@@ -130,7 +130,7 @@ func (o *SQLOffsets) journalTable(ctx context.Context, id, schema string) (strin
 // choose returns the PostgreSQL table that already holds the named projection's progress, or else
 // the progress table in the journal's schema. Several tables are searched because earlier releases
 // used the standalone table troupe_projection if it existed, and otherwise the default schema. Rows
-// are never moved, so release 0.10 still finds them in the same table.
+// are never moved, so the previous release still finds them in the same table.
 func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
 	journalTable, err := o.journalTable(ctx, c.source.Journal, c.schema)
 	named := "" // table used if Config.Journal once named the entities' journal directly

@@ -102,7 +102,7 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 		},
 	})
 	if err == nil && role != s.cfg.Role {
-		// Nodes of release 0.10 declare no role here. Declaring the inherited role would keep new nodes
+		// Nodes of release 0.11 declare no role here. Declaring the inherited role would keep new nodes
 		// unready in a rolling update.
 		count := []membership.Setting{{Key: "Count", Value: strconv.Itoa(s.cfg.workers())}}
 		declare := clusteraccess.Of(cl.System()).Declare

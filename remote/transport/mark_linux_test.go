@@ -76,7 +76,7 @@ func TestOnlyAMarkedConnectionWithoutAProxyIsALifeline(t *testing.T) {
 			require.False(t, acceptor, "a proxy")
 
 			_, acceptor = lifelineEnds(t, host, func(addr string, done func(Conn, error)) { new(TCP).Dial(addr, done) })
-			require.False(t, acceptor, "an ordinary dial, as from release 0.10")
+			require.False(t, acceptor, "an ordinary dial")
 
 			_, acceptor = lifelineEnds(t, host, func(addr string, done func(Conn, error)) {
 				new(TCP).dial(addr, func(_, _ string, raw syscall.RawConn) error {

@@ -17,9 +17,6 @@ type Notice struct {
 	// Serial counts the sender's lifelines to Subject that have closed, which distinguishes a new
 	// notice from a repeated one. It is 0 if Proven is set.
 	Serial uint64
-	// Unchecked is true for a notice of release 0.10, whose lifelines also close when a transparent
-	// proxy exits. Such a notice is ignored.
-	Unchecked bool
 }
 
 // Register registers the message with reg, under its name on the wire.
@@ -27,22 +24,19 @@ func Register(reg *codec.Registry) error {
 	return codec.Register[Notice](reg, "troupe.cluster.DeathNotice.v1", codec.PermissionMember, codec.Control)
 }
 
-// AppendWire appends the wire form.
+// AppendWire appends the wire form. Release 0.11 ignores a notice that doesn't end with the byte 1.
 func (m Notice) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = nodewire.Append(b, m.From)
 	b = nodewire.Append(b, m.Subject)
 	b = wire.AppendBool(b, m.Proven)
 	b = wire.AppendUvarint(b, m.Serial)
-	return wire.AppendBool(b, !m.Unchecked), nil
+	return append(b, 1), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Notice) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	*m = Notice{From: nodewire.Read(r), Subject: nodewire.Read(r), Proven: r.Bool()}
-	if r.Len() > 0 {
-		m.Serial = r.Uvarint()
-	}
-	m.Unchecked = r.Len() == 0 || !r.Bool()
+	*m = Notice{From: nodewire.Read(r), Subject: nodewire.Read(r), Proven: r.Bool(), Serial: r.Uvarint()}
+	r.Byte() // a notice without this byte is malformed
 	return r.Err()
 }

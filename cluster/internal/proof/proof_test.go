@@ -177,18 +177,12 @@ func TestANoticeKeepsItsWireFormat(t *testing.T) {
 	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"010001", hex.EncodeToString(encoded))
 }
 
-// Release 0.10 takes the exit of a transparent proxy for the exit of a member.
-func TestTheNoticesOfRelease010AreIgnored(t *testing.T) {
+func TestATruncatedNoticeIsRefused(t *testing.T) {
 	const fromBAboutC = "0c03623a310000000000000062" + "0c03633a310000000000000063"
-	for ending, want := range map[string]string{"0001": "", "01": "", "000101": "c", "010001": "c"} {
+	for ending, isComplete := range map[string]bool{"0001": false, "01": false, "000101": true, "010001": true} {
 		encoded, err := hex.DecodeString(fromBAboutC + ending)
 		require.NoError(t, err)
-		var m Notice
-		require.NoError(t, m.DecodeWire(codec.Scope{}, encoded))
-		n := newBench(9, "a b c")
-		n.notices("ac")
-		n.step(0, m)
-		require.Equal(t, want, n.proven, ending)
+		require.Equal(t, isComplete, new(Notice).DecodeWire(codec.Scope{}, encoded) == nil, ending)
 	}
 }
 

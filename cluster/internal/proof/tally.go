@@ -157,7 +157,7 @@ func (t *Tally) status(n membership.Node) membership.Status {
 
 func (t *Tally) receive(now time.Time, m Notice) {
 	sender := t.status(m.From)
-	if m.Unchecked || sender == membership.Removed || sender == membership.Down || m.Subject == t.Self || m.Subject == m.From {
+	if sender == membership.Removed || sender == membership.Down || m.Subject == t.Self || m.Subject == m.From {
 		return
 	}
 	if t.status(m.Subject) == membership.Removed {

@@ -24,8 +24,8 @@ import (
 //
 // An entry on the roll is the first six characters of the SHA-256 of a member's advertised address,
 // in URL-safe Base64, and "?" marks a call. In the two lists, a node is its address, "#" and its
-// incarnation in base 36; "!" marks a member that isn't on the roll. Release 0.10 ignores the list
-// of members. An outdated list is harmless, because it names incarnations.
+// incarnation in base 36; "!" marks a member that isn't on the roll. An outdated list is harmless,
+// because it names incarnations.
 //
 // Nothing stored is derived from the cluster's secret. Otherwise every backup and every read-only
 // user would have the rights of a member.

@@ -137,9 +137,8 @@ func (c *Core) omit(key string, from membership.Node, out *Output) {
 	out.Problems = append(out.Problems, c.Incomplete(key))
 }
 
-// omissionReport returns the message that tells a node that it lacks changes of keys. It is an empty
-// page of an initial copy, so nodes of release 0.10 can decode it, and ignore it unless they are
-// copying.
+// omissionReport returns the message that tells a node that it lacks changes of keys. It has the
+// form of an empty page of an initial copy.
 func omissionReport(keys []string) Page { return Page{More: true, Omitted: keys} }
 
 func (m Page) isOmissionReport() bool { return m.More && len(m.Items) == 0 && len(m.Omitted) > 0 }
@@ -189,8 +188,7 @@ func (c *Core) canOnlyReconcile(e *entry) bool {
 }
 
 // A copyMark describes the copy of a value from which a digest was computed. Gossip adds it to the
-// digest, because two incomplete copies can be equal, and must not take each other for complete. A
-// node of release 0.10 sees a marked digest as a difference, which only costs an exchange.
+// digest, because two incomplete copies can be equal, and must not take each other for complete.
 type copyMark uint64
 
 const (

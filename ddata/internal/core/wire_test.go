@@ -79,11 +79,10 @@ func TestWireFormIsPinned(t *testing.T) {
 // earlier releases read. The time of a deletion is part of the type.
 func TestOptionalFieldsArePinned(t *testing.T) {
 	wiretest.Pinned(t, wireScope(t), []wiretest.Message{
-		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, Ask: true, Replicas: []crdt.Replica{7}}}, "00" + "01" + "0000000000000002" + "01" + "010000000000000007" + "01"},
+		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, Ask: true, Replicas: []crdt.Replica{7}}}, "00" + "01" + "0000000000000002" + "01" + "010000000000000007" + "01" + "01"},
 		{"troupe.ddata.Changes.v1", core.Changes{Items: []core.Item{{Key: "k", Type: "Flag", Deleted: 12}}}, "01016b" + "0f466c6167" + "0064656c65746564203132" + "00"},
 		{"troupe.ddata.Read.v1", core.Read{Request: 300, Key: "k", Fingerprint: 5}, "ac02016b" + "01" + "0000000000000005"},
-		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2}}, "00" + "01" + "0000000000000002" + "0000" + "01"},
-		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, RenewsSets: true}}, "00" + "01" + "0000000000000002" + "0000" + "01" + "01"},
+		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2}}, "00" + "01" + "0000000000000002" + "0000" + "01" + "01"},
 		{"troupe.ddata.Read.v1", core.Read{Request: 300, Key: "k", Fingerprint: 5, Window: 2}, "ac02016b" + "01" + "0000000000000005" + "01" + "02"},
 		{"troupe.ddata.Found.v1", core.Found{Request: 300, Known: true, Item: items()[3], Fingerprint: 5}, "ac020104666c616704466c6167010301026f6e" + "01" + "0000000000000005"},
 		{"troupe.ddata.Written.v1", core.Written{Request: 300, Survivors: []string{"k"}}, "ac0200" + "01" + "01016b"},
@@ -91,7 +90,7 @@ func TestOptionalFieldsArePinned(t *testing.T) {
 		{"troupe.ddata.Digests.v1", core.Digests{Part: 1, Parts: 2, Sum: 3}, "010200" + "01" + "0000000000000003"},
 		{"troupe.ddata.Page.v1", core.Page{Omitted: []string{"k"}}, "000000" + "01" + "01016b"},
 		{"troupe.ddata.Page.v1", core.Page{ZoneWait: 300 * time.Millisecond, StoreWait: 2 * time.Millisecond}, "000000" + "01" + "00" + "01" + "ac02" + "02"},
-		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, RenewsSets: true, Stores: true, FormerNodes: 3}}, "00" + "01" + "0000000000000002" + "0000" + "01" + "01" + "01" + "03"},
+		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, Stores: true, FormerNodes: 3}}, "00" + "01" + "0000000000000002" + "0000" + "01" + "01" + "01" + "03"},
 	})
 }
 

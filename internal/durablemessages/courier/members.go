@@ -7,7 +7,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 )
 
@@ -64,21 +63,4 @@ func findActor(ctx context.Context, cl Cluster, path string) (membership.Node, p
 		}
 	}
 	return membership.Node{}, absent
-}
-
-// markerName is the name of an actor whose existence shows that a node's couriers can decrypt
-// returned messages. Members of release 0.10 look for it. If it is missing, they store those messages
-// unencrypted, and erasing the sender would then leave readable copies.
-const markerName = "outbox-decrypts"
-
-type marker struct{}
-
-func (marker) Receive(ctx *actor.Context) { ctx.Unhandled() }
-
-func startMarker(sys *actor.System) error {
-	_, err := actor.Extension(sys, func(sys *actor.System) (marker, error) {
-		_, err := access.Spawner(sys).Spawn(markerName, func() actor.Actor { return marker{} })
-		return marker{}, err
-	})
-	return err
 }

@@ -65,7 +65,7 @@ type Outbox struct {
 // factory of the courier's actor; singleton must start a cluster singleton and return its ref.
 func Start(sys *actor.System, cfg Config, singleton func(func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error)) (*Outbox, error) {
 	gate, err := retention.Of(sys)
-	if err = errors.Join(err, register(sys.Registry()), startMarker(sys)); err != nil {
+	if err = errors.Join(err, register(sys.Registry())); err != nil {
 		return nil, err
 	}
 	o := &Outbox{sys: sys, cfg: cfg}

@@ -74,7 +74,7 @@ type DeadLetters struct {
 	// messages of Troupe's own protocols.
 	Counts map[string]uint64 `json:"counts"`
 	// Towards has, for each reason, the number of those dead letters that were on their way to each
-	// other node. It is missing in the response of a node of 0.10.
+	// other node.
 	Towards map[string]map[string]uint64 `json:"towards"`
 	// Letters holds the most recent dead letters, newest first.
 	Letters []DeadLetter `json:"letters"`

@@ -123,7 +123,6 @@ type Busiest struct {
 	Node     string `json:"node"`
 	Entities []Load `json:"entities"`
 	Shards   []Load `json:"shards"`
-	// Backlogs is missing in the response of a node of 0.10.
 	Backlogs []Load `json:"backlogs"`
 }
 

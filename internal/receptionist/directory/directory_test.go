@@ -39,10 +39,8 @@ func TestEncodingsArePinned(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, Key{c.key.Address, c.key.Type.portable()}, decoded)
 		require.Equal(t, c.encoded+" #2s", RelayKey(c.encoded, 100))
-		uid, _ := publisherOf(RelayKey(c.encoded, 100))
-		require.EqualValues(t, 100, uid)
-		_, ok = publisherOf(c.encoded)
-		require.False(t, ok)
+		require.EqualValues(t, 100, publisherOf(RelayKey(c.encoded, 100)))
+		require.Zero(t, publisherOf(c.encoded))
 	}
 }
 

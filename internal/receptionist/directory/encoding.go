@@ -25,15 +25,19 @@ func Decode(encoded string) (k Key, ok bool) {
 
 // RelayKey returns the key that the node with the UID publisher sends with its publications, for a
 // subscription that was advertised with the given encoded key. The UID is a further field, which
-// release 0.10 ignores, and doesn't send.
+// [Decode] ignores.
 func RelayKey(encoded string, publisher uint64) string {
 	return encoded + " #" + strconv.FormatUint(publisher, 36)
 }
 
-// publisherOf returns the UID in a result of [RelayKey], or false for a plain encoded key.
-func publisherOf(relayKey string) (uid uint64, ok bool) {
+// publisherOf returns the UID in a result of [RelayKey]. For any other text it returns 0, which is the
+// UID of no node.
+func publisherOf(relayKey string) uint64 {
 	uid, err := strconv.ParseUint(relayKey[strings.LastIndexByte(relayKey, '#')+1:], 36, 64)
-	return uid, err == nil
+	if err != nil {
+		return 0
+	}
+	return uid
 }
 
 // Quote joins fields as quoted strings, which operators can read.

@@ -159,17 +159,16 @@ func (all *streams) arrivalsOf(uid, subscription uint64) *arrivals {
 }
 
 // checkUncounted decides about a publication to topic that has no stamp for the topic's current
-// streams. Losses before it can't be detected, so the streams receive it only if it is from release
-// 0.10, which never counts. missing holds the streams that must end.
+// streams. Losses before it can't be detected, so the streams don't receive it. missing holds the
+// streams that must end.
 func (all *streams) checkUncounted(topic Key, relayKey string) (withhold bool, missing []Stream) {
-	uid, counts := publisherOf(relayKey)
 	t := all.byKey[topic]
-	if !counts || t == nil {
+	if t == nil {
 		return false, nil
 	}
 	// If the publisher knows of the streams by now, this publication has begun before it did. It was
 	// then either concurrent with their opening, or the publisher reports it as lost.
-	if all.isCountedBy(uid, t) {
+	if all.isCountedBy(publisherOf(relayKey), t) {
 		return true, nil
 	}
 	return true, t.open.all()
@@ -261,14 +260,6 @@ func (d *Directory) endStreams(cause error) {
 	for _, s := range all {
 		s.End(cause)
 	}
-}
-
-// InterruptAll notifies all streams that publications may have been lost, for the reason why.
-func (d *Directory) InterruptAll(why string) {
-	d.mu.Lock()
-	all := d.streams.open.all()
-	d.mu.Unlock()
-	interrupt(all, why)
 }
 
 var errUnconfirmed = errors.New("a reachable member hasn't confirmed the subscription")

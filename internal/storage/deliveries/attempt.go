@@ -17,8 +17,8 @@ type Producer struct {
 	Incarnation uint64 // random number that identifies a producer that isn't durable
 }
 
-// volatileKey is the stored key of all deliveries whose producer isn't durable. Release 0.10 ignores
-// their origins, so after a rollback they take a single place among its remembered commands.
+// volatileKey is the stored key of all deliveries whose producer isn't durable. Their origins
+// distinguish them.
 const volatileKey = "troupe.delivery"
 
 // MessageKey returns the key of a persistence.CommandID that identifies one message of p, whichever

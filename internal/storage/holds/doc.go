@@ -23,8 +23,7 @@
 //   - For retention.Grace, there have been members with the recorded roles, and all of them have
 //     answered that they don't know the hold.
 //
-// Otherwise the deletion keeps waiting, and its cause names the remedy. A member that runs Troupe 0.10
-// doesn't answer, and ignores the records.
+// Otherwise the deletion keeps waiting, and its cause names the remedy.
 //
 // # Format
 //

@@ -166,7 +166,7 @@ func checkRemoved(roles []string, members []membership.Member, answers []answer)
 		switch {
 		case slices.ContainsFunc(roles, func(role string) bool { return !m.HasRole(role) }):
 		case answers[i] == unanswered:
-			return fmt.Errorf("%s doesn't answer whether it declares the projection: it is unreachable, or runs Troupe 0.10"+remedy, m.Addr)
+			return fmt.Errorf("%s doesn't answer whether it declares the projection, so it may be unreachable"+remedy, m.Addr)
 		default:
 			err = nil
 		}

@@ -10,8 +10,8 @@ import (
 // Origin describes where an id comes from if Troupe has made it, and distinguishes ids that share a
 // stored key. Its highest byte is an [OriginKind]. It is zero for the ids that a program makes itself.
 //
-// The origin isn't part of the stored key, because release 0.10 must still find the keys of durable
-// producers after a rollback.
+// The origin isn't part of the stored key, so the keys that durable producers have stored before
+// release 0.11 still match.
 type Origin uint64
 
 // OriginKind is the kind of sender that has made an id. The values are stored.

@@ -23,7 +23,6 @@ func TestTheStoredFormatOfASecondStepIsStable(t *testing.T) {
 	}
 }
 
-// Release 0.10 ignores the bytes after a record's values.
 func TestTheStoredFormOfAnOriginIsStable(t *testing.T) {
 	for stored, rec := range map[string]Record{
 		"01610700" + "6400000000000102":                        {Key: "a", Number: 7, Origin: NewOrigin(DurableProducer, 0xff<<56|0x102)},

@@ -312,9 +312,7 @@ func TestADeadNextHostDoesNotHoldTheFormerHost(t *testing.T) {
 		})
 		require.Less(d.T(), took, 40*time.Second)
 		require.NotEmpty(d.T(), d.dropped(d.old))
-		for _, misleading := range []warm.Reason{warm.OldRelease, warm.TooLarge} {
-			require.NotContains(d.T(), d.dropped(d.old), misleading)
-		}
+		require.NotContains(d.T(), d.dropped(d.old), warm.TooLarge)
 	})
 }
 

@@ -39,11 +39,6 @@ var lifeline = area{
 		new:    `if false {`,
 		breaks: "when a proxy that preserves addresses and ports exits, a running process is declared dead",
 	}, {
-		name: "trusts-an-unchecked-route", file: "remote/lifeline_conn.go",
-		old:    `if !checked {`,
-		new:    `if !checked && false {`,
-		breaks: "a node of release 0.10 is declared dead when a transparent proxy in front of it exits",
-	}, {
 		name: "dials-unknown-incarnations", file: lifelineCore,
 		old:    `if support == Supported {`,
 		new:    `if support == Supported || support == SupportUnknown {`,

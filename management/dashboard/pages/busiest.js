@@ -20,7 +20,7 @@ export async function load(context) {
 		unasked: [...new Map([...turns.unasked, ...loads.unasked].map((u) => [u.node, u])).values()],
 		entities: top(loads, (a) => a.entities, work),
 		shards: top(loads, (a) => a.shards, work),
-		backlogs: top(loads, (a) => a.backlogs ?? a.entities.filter((l) => l.waiting > 0), (l) => l.waiting), // a node of 0.10 doesn't rank by backlog
+		backlogs: top(loads, (a) => a.backlogs, (l) => l.waiting),
 		turns: top(turns, (a) => a.slowTurns, (t) => Date.parse(t.time)),
 	};
 }

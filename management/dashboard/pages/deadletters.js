@@ -18,7 +18,7 @@ export async function load(context) {
 	const { answers, unasked } = await getFromEach("api/v1/dead-letters", { limit: context.query.node ? 1000 : 200 }, context);
 	return {
 		unasked,
-		reasons: totals(answers.map((a) => a.counts)).map(([key, total]) => ({ ...explained.get(key), key, total, towards: totals(answers.map((a) => a.towards?.[key] ?? {})) })),
+		reasons: totals(answers.map((a) => a.counts)).map(([key, total]) => ({ ...explained.get(key), key, total, towards: totals(answers.map((a) => a.towards[key] ?? {})) })),
 		groups: group(answers.flatMap((a) => a.letters.map((l) => ({ ...l, node: a.node, ...otherEnd(l, a.node) })))),
 	};
 }

@@ -7,7 +7,8 @@ import "github.com/troupe-go/troupe/internal/wire"
 type Route struct{ Dialer, Acceptor string }
 
 // AppendLifeline appends the frame with which an acceptor establishes a lifeline. The frame's last
-// byte states that r is empty if the acceptor has found a transparent proxy.
+// byte is always 1; it states that r would be empty if the acceptor had found a transparent proxy.
+// Release 0.11 trusts no lifeline without that byte.
 func AppendLifeline(b []byte, r Route) []byte {
 	start := len(b)
 	b = BeginFrame(b, KindLifeline)
@@ -17,14 +18,13 @@ func AppendLifeline(b []byte, r Route) []byte {
 }
 
 // ReadLifeline parses the body of a frame written by [AppendLifeline]. It skips fields that a newer
-// version has added. checked is false for the frame of release 0.10, which doesn't look for
-// transparent proxies.
-func ReadLifeline(b []byte) (route Route, checked bool, err error) {
+// version has added.
+func ReadLifeline(b []byte) (Route, error) {
 	r := wire.NewReader(b)
-	route = Route{Dialer: r.String(), Acceptor: r.String()}
-	checked = r.Len() > 0 && r.Bool()
+	route := Route{Dialer: r.String(), Acceptor: r.String()}
+	r.Byte() // a frame without this byte is malformed
 	if !IsPlain(route.Dialer, AddrMax) || !IsPlain(route.Acceptor, AddrMax) {
 		r.Fail("the addresses of a lifeline are too long, or not visible ASCII")
 	}
-	return route, checked, r.Err()
+	return route, r.Err()
 }

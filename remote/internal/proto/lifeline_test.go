@@ -21,14 +21,13 @@ func FuzzLifeline(f *testing.F) {
 		f.Add(AppendLifeline(nil, r)[HeaderSize+1:])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		route, _, err := ReadLifeline(b)
+		route, err := ReadLifeline(b)
 		if err != nil {
 			return
 		}
 		require.True(t, IsPlain(route.Dialer+route.Acceptor, 2*AddrMax))
-		again, checked, err := ReadLifeline(append(AppendLifeline(nil, route)[HeaderSize+1:], "more"...))
+		again, err := ReadLifeline(append(AppendLifeline(nil, route)[HeaderSize+1:], "more"...))
 		require.NoError(t, err)
 		require.Equal(t, route, again)
-		require.True(t, checked)
 	})
 }

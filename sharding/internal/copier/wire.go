@@ -10,8 +10,7 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/backup"
 )
 
-// The messages between copiers. A node sends them only to hosts that are known to keep backups, so release
-// 0.10 never receives one.
+// The messages between copiers. A node sends them only to hosts that are known to keep backups.
 type (
 	// Batch carries several messages of the protocol.
 	Batch struct {

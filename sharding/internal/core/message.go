@@ -91,7 +91,7 @@ type (
 		Failover bool
 		// Offers lists the former grants whose states and messages wait on the region's node for the
 		// next host. It repeats [Stopped].Warm, which may be lost or have gone to an earlier
-		// coordinator. Release 0.10 neither sends nor reads it.
+		// coordinator.
 		Offers []Grant
 	}
 	// GetHomes asks the coordinator for the homes of shards for which the region has buffered

@@ -85,7 +85,7 @@ func (h *Header) read(r *wire.Reader) {
 // the end, where older nodes ignore them.
 
 // supportsLingering is a filler byte in every Register and Registered. Nobody uses its value, but
-// release 0.10 reads the fields after it by position.
+// release 0.11 reads the fields after it by position.
 const supportsLingering = 1
 
 // AppendWire appends Header, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping

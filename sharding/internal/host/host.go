@@ -19,8 +19,8 @@ type Host struct {
 	refs    *refs
 	inbox   actor.PID
 	relief  relief
-	// statesWaiting is the number of warm states that have been requested, and wait for the
-	// connection outside a warm.Delivery: behind a backlog, or in an answer to release 0.10.
+	// statesWaiting is the number of warm states that have been requested, and wait behind a
+	// backlog for their warm.Delivery to begin.
 	statesWaiting atomic.Int64
 
 	offers

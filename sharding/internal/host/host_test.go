@@ -82,7 +82,7 @@ func TestAShardAcceptsWarmStatesAsSoonAsItAsksForThem(t *testing.T) {
 		g := Grant{Epoch: actor.Epoch{Count: 2}, Former: Former{Region: sys.NewRef("/test/former", former), Epoch: actor.Epoch{Count: 1}}}
 		_, err := sys.Spawn("shard", func() actor.Actor { return h.newShard(g) })
 		require.NoError(t, err)
-		require.Equal(t, GetStates{Epoch: g.Former.Epoch, AcceptsParts: true}, <-former.got)
+		require.Equal(t, GetStates{Epoch: g.Former.Epoch}, <-former.got)
 
 		part := warm.Part{Parcel: warm.ParcelID{Number: 1}, States: 1, Pieces: []warm.Piece{{ID: "e", Data: []byte("state")}}}
 		h.inheritPart(StatesPart{Epoch: g.Former.Epoch, Part: part}, g.Former.Region)

@@ -146,7 +146,7 @@ func (r *route) abandonCommandsLocked() {
 	r.release(abandoned)
 	for _, m := range abandoned {
 		err := fmt.Errorf("entity %s/%s: %w: its host has failed, and the command is perhaps done; it isn't sent again, because some host doesn't deduplicate: "+
-			"no host may have SkipRecovery, and hosts of Troupe 0.10 need RememberCommands", r.name, m.ID, actor.ErrTimeout)
+			"no host may have SkipRecovery", r.name, m.ID, actor.ErrTimeout)
 		ref.Refuse(r.sys, r.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, err)
 	}
 }

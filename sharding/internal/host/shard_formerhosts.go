@@ -38,7 +38,7 @@ func (sh *shard) askFormerHosts(ctx *actor.Context) {
 }
 
 func (sh *shard) askFormerHost(ctx *actor.Context, h *formerHost) {
-	m := Collect{Shard: sh.number, Epoch: h.Epoch, By: sh.epoch, AcceptsParts: true, IsFetching: sh.isFetching()}
+	m := Collect{Shard: sh.number, Epoch: h.Epoch, By: sh.epoch, IsFetching: sh.isFetching()}
 	if h.arrived {
 		m.Take = h.taken
 	}

@@ -21,8 +21,6 @@ type (
 		// Take lists entities that have stopped, and for which the sender's last forwarded message
 		// has arrived. The linger group returns their messages, and then answers without their ids.
 		Take []string
-		// AcceptsParts is set unless the sender runs release 0.10.
-		AcceptsParts bool
 		// IsFetching is set while the sender waits for the states of the shard's previous host. It
 		// takes no entity until then, so a linger group whose node is leaving should wait.
 		IsFetching bool
@@ -38,21 +36,19 @@ type (
 		Working, Answering, Ended []string
 		// Done lists those of the entities just taken that have passivated themselves.
 		Done []string
-		// States holds the warm states of the entities just taken, unless they were sent in parts.
-		States States
 	}
 )
 
 func (m Lingering) isEmpty() bool { return len(m.Working)+len(m.Answering)+len(m.Ended) == 0 }
 
-// AppendWire appends the shard, the two epochs, the ids and the flags.
+// AppendWire appends the shard, the two epochs, the ids, a filler, and a 1 if IsFetching is set.
 func (m Collect) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.By.Append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))))
-	b = appendIDs(b, m.Take)
+	b = append(appendIDs(b, m.Take), acceptsParts)
 	if m.IsFetching {
-		return wire.AppendBool(wire.AppendBool(b, m.AcceptsParts), true), nil
+		b = append(b, 1)
 	}
-	return appendAcceptsParts(b, m.AcceptsParts), nil
+	return b, nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -61,30 +57,28 @@ func (m *Collect) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
 	r.Part(m.By.Decode)
-	m.Take, m.AcceptsParts = readIDs(r), readAcceptsParts(r)
+	m.Take = readIDs(r)
+	r.Byte() // acceptsParts
 	m.IsFetching = r.Len() > 0 && r.Byte() == 1
 	return r.Err()
 }
 
-// AppendWire appends the shard, the epoch, the four lists of ids and the states.
-func (m Lingering) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+// AppendWire appends the shard, the epoch, the four lists of ids and a filler.
+func (m Lingering) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard)))
 	for _, ids := range [][]string{m.Working, m.Answering, m.Ended, m.Done} {
 		b = appendIDs(b, ids)
 	}
-	return m.States.AppendWire(s, b)
+	return append(b, noInlineStates...), nil
 }
 
 // DecodeWire reverses AppendWire.
-func (m *Lingering) DecodeWire(s codec.Scope, b []byte) error {
+func (m *Lingering) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
 	m.Working, m.Answering, m.Ended, m.Done = readIDs(r), readIDs(r), readIDs(r), readIDs(r)
-	if err := r.Err(); err != nil {
-		return err
-	}
-	return m.States.DecodeWire(s, r.Rest())
+	return r.Err()
 }
 
 // NeverIdle describes the entities of a linger group that haven't been idle since their shard moved.

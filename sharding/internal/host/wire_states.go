@@ -1,10 +1,6 @@
 package host
 
 import (
-	"bytes"
-	"maps"
-	"slices"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
@@ -19,22 +15,15 @@ type (
 	GetStates struct {
 		Shard uint32
 		Epoch actor.Epoch
-		// AcceptsParts is set unless the sender runs release 0.10.
-		AcceptsParts bool
 	}
-	// States answers GetStates, after the shard's backlog and each [StatesPart] have arrived.
-	States struct {
-		// Token is the token of the shard's own lease; 0 if it has none.
-		Token lease.Token
-		// ByID holds the encoded state of each entity if one of the hosts runs release 0.10. It is
-		// empty otherwise.
-		ByID map[string][]byte
-	}
+	// StatesSent answers GetStates, after the shard's backlog and each [StatesPart] have arrived.
+	StatesSent struct{}
 	// StatesPart carries states to the inbox of a shard's next host, ahead of the answer to a
 	// [GetStates] or a [Collect].
 	StatesPart struct {
 		Shard uint32
-		// Epoch is the epoch of the former host's grant, and Token that grant's States.Token.
+		// Epoch is the epoch of the former host's grant, and Token the token of the shard's own lease
+		// during that grant, or 0 if it had none.
 		Epoch actor.Epoch
 		Token lease.Token
 		// Lingered is set if the part precedes the answer to a Collect.
@@ -43,22 +32,18 @@ type (
 	}
 )
 
-// appendAcceptsParts appends the last field of a request for states, which release 0.10 ignores.
-func appendAcceptsParts(b []byte, accepts bool) []byte {
-	if accepts {
-		return append(b, 1)
-	}
-	return b
-}
+// These fillers are sent for release 0.11, and this release skips them.
+const (
+	// acceptsParts is part of each request for states. Without it, that release would put the states
+	// into its answer, instead of sending them in parts.
+	acceptsParts = 1
+	// noInlineStates ends each answer. That release expects a lease token and a number of states there.
+	noInlineStates = "\x00\x00"
+)
 
-// readAcceptsParts reverses appendAcceptsParts.
-func readAcceptsParts(r *wire.Reader) bool { return r.Len() > 0 && r.Byte() == 1 }
-
-// AppendWire appends the shard, the epoch, a 1 and AcceptsParts. The 1 is a filler that release 0.10
-// sends too, so AcceptsParts can't take its place.
+// AppendWire appends the shard, the epoch and two fillers; release 0.11 skips the first.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), 1)
-	return appendAcceptsParts(b, m.AcceptsParts), nil
+	return append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), 1, acceptsParts), nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -66,32 +51,16 @@ func (m *GetStates) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
-	if r.Len() > 0 {
-		r.Byte()
-	}
-	m.AcceptsParts = readAcceptsParts(r)
 	return r.Err()
 }
 
-// AppendWire appends the token, and the ids with their states, sorted.
-func (m States) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUvarint(wire.AppendUvarint(b, uint64(m.Token)), uint64(len(m.ByID)))
-	for _, id := range slices.Sorted(maps.Keys(m.ByID)) {
-		b = wire.AppendBytes(wire.AppendString(b, id), m.ByID[id])
-	}
-	return b, nil
+// AppendWire appends only a filler.
+func (StatesSent) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return append(b, noInlineStates...), nil
 }
 
 // DecodeWire reverses AppendWire.
-func (m *States) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Token, m.ByID = lease.Token(r.Uvarint()), map[string][]byte{}
-	for n := r.Count(2); n > 0 && r.Err() == nil; n-- {
-		id := r.String()
-		m.ByID[id] = bytes.Clone(r.Bytes())
-	}
-	return r.Err()
-}
+func (*StatesSent) DecodeWire(codec.Scope, []byte) error { return nil }
 
 // BorrowsInput implements wire.Borrower.
 func (StatesPart) BorrowsInput(wire.Borrower) {}

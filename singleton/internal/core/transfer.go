@@ -58,7 +58,7 @@ const (
 	// Declined means that the successor is leaving, and will never deliver the messages.
 	Declined
 	// Uncounted means that the request has arrived, but the successor hasn't counted any messages.
-	// Nodes answer this way, also under release 0.10, if a hand-over has no messages.
+	// Nodes answer this way if a hand-over has no messages.
 	Uncounted
 )
 
