@@ -199,7 +199,7 @@ func TestTheRestartOfATransparentProxyMovesNothing(t *testing.T) {
 	// However long the restart takes on a slow machine, only a false proof can remove a member.
 	env := []string{secret, "TROUPE_CLUSTER_DOWNING_KEEP_MAJORITY_STABLE_AFTER=10m"}
 	working := multinode.Program{Path: build(t, baseline.Working(t), forgetfulProgram(t)), Env: env}
-	released := multinode.Program{Path: build(t, baseline.Released(t), forgetfulProgram(t)), Env: env, Args: []string{"-proof-of-death"}}
+	released := multinode.Program{Path: build(t, baseline.Released(t), forgetfulProgram(t)), Env: env}
 	for name, programs := range map[string]struct{ behindProxy, others multinode.Program }{
 		"one release":                           {working, working},
 		"the previous release behind the proxy": {released, working},

@@ -23,7 +23,7 @@ import (
 var (
 	fromBaseline = flag.Bool("baseline", false, "update a cluster from the newest release, kill and freeze its hosts, and roll back; needs the git history")
 	kills        = flag.Int("drill.kills", 30, "how many hosts to kill")
-	backups      = flag.Int("drill.backups", 1, "the setting Backups of the updated hosts; with 0, the drill must fail")
+	backups      = flag.Int("drill.backups", 1, "the setting Backups of the hosts; with 0, the drill must fail")
 )
 
 const (
@@ -50,7 +50,7 @@ func TestNoAnsweredIncrementIsLostInAnUpdateFaultsAndARollback(t *testing.T) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	released := baseline.Released(t).BuildCopy(t, "", "testdata/version.go")
+	released := baseline.Released(t).BuildCopy(t, "")
 	working := baseline.Working(t).Build(t, "e2e/upgrade/backups", "")
 	d := deploy(t, released)
 

@@ -1,6 +1,6 @@
 // Command backups is the service with which a test checks that counters with backups lose no answered
-// increment. The test builds it with the newest release and with the working tree, so only version.go
-// may use API that the release lacks.
+// increment. The test builds it with the newest release and with the working tree, so it may use
+// only the API of the release.
 package main
 
 import (
@@ -70,17 +70,18 @@ func main() {
 	// the test waits for equal shares, so that states move both ways between the versions.
 	troupe.Main(serviceName, troupe.Options{
 		Flags: func(flags *flag.FlagSet) {
-			flags.IntVar(&s.backups, "backups", 1, "`number` of backups; the release ignores it")
+			flags.IntVar(&s.backups, "backups", 1, "`number` of backups")
 		},
 	}, s.setup)
 }
 
 func (s *service) setup(n *troupe.Node) error {
-	// The release would passivate idle counters. A new host receives all its shards at once, which keeps
-	// the test short.
-	cfg := withBackups(sharding.Config[any]{
+	// Without backups, idle counters would be passivated. A new host receives all its shards at once,
+	// which keeps the test short.
+	cfg := sharding.Config[any]{
 		Role: hostRole, Shards: shards, PassivateAfter: -1, RebalanceEvery: time.Second, Placement: sharding.LeastShards{Relative: 1},
-	}, s.backups)
+		Backups: s.backups,
+	}
 	newCounter := func(*troupe.Entity) actor.Receiver[any] { return &counter{} }
 	errTypes := n.Register(troupe.Named[Increment]("backups.Increment.v1"), troupe.Named[Read]("backups.Read.v1"), troupe.Named[State]("backups.State.v1"))
 	var errBusy, errIdle error

@@ -72,6 +72,7 @@ func TestBookkeepingSurvivesAnUpdateItsRollbackAndAnotherUpdate(t *testing.T) {
 
 	d.roll(released)
 	d.retryQuietLists()
+	d.requireReuseRefused()
 	d.requireDeletionKept()
 
 	d.roll(working)

@@ -1,7 +1,7 @@
 // Command bookkeeping is the service with which a test hands the ids of commands, the notes of snapshots and
 // unfinished deletions over between the newest release and the working tree. The test builds this file with
-// both, so it may use only the API of the release. Whatever differs is in version.go, which the test replaces
-// by testdata/version.go for the release.
+// both, so it may use only the API of the release. The state that gains a field is in version.go, which
+// the test replaces by testdata/version.go for the release.
 package main
 
 import (
@@ -10,6 +10,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/troupe-go/troupe"
@@ -116,7 +117,6 @@ func main() {
 }
 
 func config[S any](snapshotEvery int, deleteEvents bool) (cfg troupe.EntityConfig[S, any]) {
-	cfg.Persistence.RememberCommands = rememberCommands
 	cfg.Persistence.SnapshotEvery, cfg.Persistence.DeleteEvents = snapshotEvery, deleteEvents
 	return cfg
 }
@@ -161,9 +161,9 @@ func setup(n *troupe.Node) error {
 }
 
 func change(ctx context.Context, list actor.Ref[any], c Change) (Answer, error) {
-	length, err := actor.Ask(withRequest(ctx, c), list, c)
+	length, err := actor.Ask(persistence.WithRequest(ctx, c.CommandID(), []byte(strconv.Itoa(c.Entry))), list, c)
 	switch {
-	case isReused(err):
+	case errors.Is(err, persistence.ErrKeyReused):
 		return Answer{Refusal: reused}, nil
 	case errors.Is(err, persistence.ErrRepeated):
 		return Answer{Refusal: repeated}, nil

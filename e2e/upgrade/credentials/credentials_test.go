@@ -33,8 +33,6 @@ type stage struct {
 	args, env     []string
 	// readable is set if the stage doesn't encrypt its traffic with nodes of the same stage.
 	readable bool
-	// neverEncrypts is set if it doesn't encrypt its traffic with other stages either.
-	neverEncrypts bool
 }
 
 func (s stage) with(args ...string) stage {
@@ -48,8 +46,7 @@ func TestAClusterIsUpdatedAndRolledBackWithEachKindOfCredential(t *testing.T) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	release := baseline.Released(t)
-	released := stage{path: release.BuildCopy(t, "1.0.0"), version: "1.0.0"}
+	released := stage{path: baseline.Released(t).BuildCopy(t, "1.0.0"), version: "1.0.0"}
 	working := stage{path: baseline.Working(t).Build(t, "e2e/upgrade/credentials", "2.0.0"), version: "2.0.0"}
 	secret, secretFile, keys := credentials(t)
 	run := func(name, host string, tapped bool, stages ...stage) {
@@ -64,13 +61,11 @@ func TestAClusterIsUpdatedAndRolledBackWithEachKindOfCredential(t *testing.T) {
 
 	old, current := released, working
 	old.env, current.env = []string{"CLUSTER_SECRET=" + secret}, []string{"CLUSTER_SECRET=" + secret}
-	_, err := os.Stat(release.Folder("remote/internal/tlslayer"))
-	old.neverEncrypts = err != nil // as in release 0.10
 	run("a secret in the environment", "127.0.0.1", true, old, current, old)
 
 	flagged, current := released.with("-secret", secretFile, "-plaintext"), working.with("-secret", secretFile)
 	kept := current.with("-plaintext")
-	flagged.readable, flagged.neverEncrypts, kept.readable = true, old.neverEncrypts, true
+	flagged.readable, kept.readable = true, true
 	run("a secret, and plaintext is removed later", "127.0.0.1", true, flagged, kept, current, flagged)
 
 	run("TLS", "127.0.0.1", true, released.with("-tls", keys), working.with("-tls", keys), released.with("-tls", keys))
@@ -172,8 +167,7 @@ func (d *deployment) check() {
 			require.Equal(d.t, to.stage.version+" "+text, await[string](d, from, "/call", Call{to.addr, text}, nil))
 			if d.tap != nil {
 				a, b := from.stage, to.stage
-				want := a.neverEncrypts || b.neverEncrypts || a.readable && b.readable
-				require.Equal(d.t, want, d.tap.hasSeen(text), "whether a message from %s %v to %s %v is readable", a.version, a.args, b.version, b.args)
+				require.Equal(d.t, a.readable && b.readable, d.tap.hasSeen(text), "whether a message from %s %v to %s %v is readable", a.version, a.args, b.version, b.args)
 			}
 		}
 	}

@@ -113,7 +113,7 @@ func TestTheReleaseContinuesStoredBranchesAndLosesNoPermit(t *testing.T) {
 	require.Contains(t, n.kill(), "limited/cancelled/call:compensate")
 }
 
-// Release 0.10 stores extra "mirror" events for a branching saga, and this tree doesn't.
+// Release 0.11 stores placeholder steps in the first event of a branching saga, and this tree doesn't.
 func TestTheReleaseContinuesBranchingSagasAtEveryStage(t *testing.T) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
