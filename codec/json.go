@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -18,6 +20,7 @@ import (
 // times arrive in UTC. A field of type any arrives as nil, bool, float64, string, []any or
 // map[string]any. It can't contain errors, or numbers that a float64 can't hold exactly.
 // If a message has such a field, and such a number anywhere, the sender decodes it once as a check.
+// A map with the tag option embed can't contain a key that is the name of a field beside it.
 //
 // If a MarshalJSON method passes invalid UTF-8 to json.Marshal, that is an error only if the method's
 // receiver holds that text, outside any struct with a lock. Text that the method computes isn't checked.
@@ -45,8 +48,8 @@ func (JSON) Decode(s Scope, typ reflect.Type, body []byte) (any, error) {
 // jsonOf is the JSON serializer, specialised for one Go type.
 type jsonOf struct {
 	JSON
-	// walked is set if the type contains times or fields of type any. Its values then need an extra
-	// pass before encoding and after decoding.
+	// walked is set if the type contains times, fields of type any, or embedded maps. Its values then
+	// need an extra pass before encoding and after decoding.
 	walked bool
 	// hasAny is set if the type contains fields of type any.
 	hasAny bool
@@ -57,8 +60,11 @@ func (JSON) of(typ reflect.Type) Serializer {
 		return jsonOf{}
 	}
 	hasAny := containsType(typ, func(t reflect.Type) bool { return t.Kind() == reflect.Interface }, map[reflect.Type]bool{})
-	isTime := func(t reflect.Type) bool { return t == reflect.TypeFor[time.Time]() }
-	return jsonOf{hasAny: hasAny, walked: hasAny || containsType(typ, isTime, map[reflect.Type]bool{})}
+	needsPass := func(t reflect.Type) bool {
+		isCollector := func(f *jsonrules.Field) bool { return f.Role == jsonrules.Collector }
+		return t == reflect.TypeFor[time.Time]() || t.Kind() == reflect.Struct && slices.ContainsFunc(jsonrules.Fields(t), isCollector)
+	}
+	return jsonOf{hasAny: hasAny, walked: hasAny || containsType(typ, needsPass, map[reflect.Type]bool{})}
 }
 
 // containsType reports whether typ, or the type of a field or element within it, is wanted.
@@ -96,7 +102,7 @@ func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 	if err := checkJSONDepth(body); err != nil {
 		return b, err
 	}
-	if err := checkJSONText(msg, body); err != nil {
+	if err := jsonrules.CheckUTF8(msg, body); err != nil {
 		return b, err
 	}
 	if j.hasAny {
@@ -150,7 +156,8 @@ func settleJSON(v reflect.Value) error {
 		v.Set(reflect.ValueOf(timeIn(v).UTC()))
 		return nil
 	}
-	if own, _ := jsonPair(v.Type()); own != nil {
+	// UnmarshalJSONFrom isn't listed, because it may pass parts to our decoder, which yields json.Numbers.
+	if jsonrules.MethodsOf(v.Type()).Has(jsonrules.UnmarshalJSON | jsonrules.UnmarshalText) {
 		return nil
 	}
 	switch v.Kind() {
@@ -183,11 +190,21 @@ func settleJSON(v reflect.Value) error {
 			v.SetMapIndex(it.Key(), e)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if f := v.Type().Field(i); (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && !simple(f.Type.Kind()) {
-				if err := settleJSON(v.Field(i)); err != nil {
-					return fmt.Errorf("%s: %w", f.Name, err)
-				}
+		return forCompoundFields(v, func(_ *jsonrules.Field, part reflect.Value) error { return settleJSON(part) })
+	}
+	return nil
+}
+
+// forCompoundFields calls visit for the fields in the JSON of the struct v that aren't [simple]. It
+// returns the first error, with the name of its field.
+func forCompoundFields(v reflect.Value, visit func(*jsonrules.Field, reflect.Value) error) error {
+	for _, f := range jsonrules.Fields(v.Type()) {
+		if !f.HasValue() || simple(f.Type.Kind()) {
+			continue
+		}
+		if part, err := v.FieldByIndexErr(f.Index); err == nil { // an embedded pointer may be nil
+			if err := visit(f, part); err != nil {
+				return fmt.Errorf("%s: %w", f.Path(), err)
 			}
 		}
 	}
@@ -216,7 +233,7 @@ func plainJSON(value any) (_ any, err error) {
 }
 
 // checkJSONValue returns an error if a field of type any within v holds a value that would lose
-// data in JSON, such as an error or a very large integer.
+// data in JSON, such as an error or a very large integer, or if an embedded map has the key of a field.
 func checkJSONValue(v reflect.Value, depth int) error {
 	if depth > 4*MaxDepth {
 		return fmt.Errorf("%w: more than %d levels, or a value that contains itself", ErrTooDeep, MaxDepth)
@@ -250,12 +267,38 @@ func checkJSONValue(v reflect.Value, depth int) error {
 			}
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if f := v.Type().Field(i); (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && !simple(f.Type.Kind()) {
-				if err := checkJSONValue(v.Field(i), depth+1); err != nil {
-					return fmt.Errorf("%s: %w", f.Name, err)
+		return forCompoundFields(v, func(f *jsonrules.Field, part reflect.Value) error {
+			if f.Role == jsonrules.Collector && !jsonrules.MethodsOf(v.Type()).Has(jsonrules.Writers) {
+				if err := checkCollected(v.Type(), reflect.Indirect(part)); err != nil {
+					return err
 				}
 			}
+			return checkJSONValue(part, depth+1)
+		})
+	}
+	return nil
+}
+
+// checkCollected returns an error if collector, an embedded map or jsontext.Value in the struct owner,
+// has a key that the decoder would take for a field of owner. Its value would replace that field's.
+func checkCollected(owner reflect.Type, collector reflect.Value) error {
+	var keys []string
+	switch collector.Kind() {
+	case reflect.Map:
+		for it := collector.MapRange(); it.Next(); {
+			keys = append(keys, it.Key().String())
+		}
+	case reflect.Slice:
+		members := jsonrules.Scanner{Data: collector.Bytes()}
+		for members.Token(); members.HasMore(); members.Skip() {
+			keys = append(keys, string(jsonrules.Unquote(members.Skip())))
+		}
+	}
+	for _, f := range jsonrules.Fields(owner) {
+		matches := func(key string) bool { return jsonrules.Matches(key, f.JSONName, f.JSON.CaseStrict) }
+		if f.Role == jsonrules.Member && slices.ContainsFunc(keys, matches) {
+			return &json.UnsupportedValueError{Str: fmt.Sprintf("the key %q would be decoded into the field %s; use another key, "+
+				"or replace the option embed with a name", f.JSONName, f.Path())}
 		}
 	}
 	return nil
@@ -284,21 +327,18 @@ func checkJSONAny(v reflect.Value) error {
 // checkJSONDepth returns an error if the JSON text b is nested deeper than MaxDepth. It doesn't
 // validate the syntax.
 func checkJSONDepth(b []byte) error {
-	depth, quoted := 0, false
-	for i := 0; i < len(b); i++ {
-		switch c := b[i]; {
-		case quoted && c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{' || c == '[':
+	if bytes.Count(b, []byte("{"))+bytes.Count(b, []byte("[")) <= MaxDepth { // much faster than a scan
+		return nil
+	}
+	for s, depth := (jsonrules.Scanner{Data: b}), 0; s.Peek() != 0; {
+		switch s.Token()[0] {
+		case '{', '[':
 			depth++
-			if depth > MaxDepth {
-				return fmt.Errorf("%w: more than %d levels", ErrTooDeep, MaxDepth)
-			}
-		case c == '}' || c == ']':
+		case '}', ']':
 			depth--
+		}
+		if depth > MaxDepth {
+			return fmt.Errorf("%w: more than %d levels", ErrTooDeep, MaxDepth)
 		}
 	}
 	return nil

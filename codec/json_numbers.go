@@ -8,6 +8,8 @@ import (
 	"math/big"
 	"reflect"
 	"strconv"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 var errInexactNumber = errors.New("does not fit into a float64")
@@ -47,24 +49,15 @@ func checkJSONNumbers(typ reflect.Type, body []byte) error {
 }
 
 // hasInexactNumber reports whether body, which is valid JSON, contains a number that [exactFloat]
-// refuses. It ignores signs, which make no difference to that.
+// refuses.
 func hasInexactNumber(body []byte) bool {
-	quoted := false
-	for i := 0; i < len(body); i++ {
-		switch c := body[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case !quoted && '0' <= c && c <= '9':
-			rest := bytes.TrimLeft(body[i:], "0123456789.eE+-")
-			number := body[i : len(body)-len(rest)]
-			if len(number) > exactDigits || bytes.ContainsAny(number, "eE") {
-				if _, err := exactFloat(json.Number(number)); err != nil {
-					return true
-				}
+	for s := (jsonrules.Scanner{Data: body}); s.Peek() != 0; {
+		token := s.Token()
+		isNumber := token[0] == '-' || '0' <= token[0] && token[0] <= '9'
+		if isNumber && (len(token) > exactDigits || bytes.ContainsAny(token, "eE")) {
+			if _, err := exactFloat(json.Number(token)); err != nil {
+				return true
 			}
-			i += len(number) - 1
 		}
 	}
 	return false

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/vmihailenco/tagparser/v2"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // legacyLayout lists the fields of a struct in the legacy dialect. It differs from fieldsOf
@@ -83,12 +85,12 @@ func legacyOnlyKeys(s *packStruct) (keys []string) {
 // encodesItself reports whether typ has an encoding method that the msgpack library or
 // encoding/json would call. tag selects the library: "msgpack" or "json".
 func encodesItself(typ reflect.Type, tag string) bool {
-	formats := []*format{&msgpackFormat, &marshalFormat, &binaryFormat, &textFormat}
 	if tag == "json" {
-		formats = []*format{&jsonFormat, &jsonTextFormat}
+		return jsonrules.MethodsOf(typ).Has(jsonrules.Writers)
 	}
+	formats := []*format{&msgpackFormat, &marshalFormat, &binaryFormat, &textFormat}
 	return slices.ContainsFunc(formats, func(f *format) bool {
-		marshal := f.encode[len(f.encode)-1].by // the libraries don't call Append methods
+		marshal := f.encode[len(f.encode)-1].by // the library doesn't call Append methods
 		return typ.Implements(marshal) || reflect.PointerTo(typ).Implements(marshal)
 	})
 }

@@ -1,12 +1,14 @@
 package codec
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -78,7 +80,7 @@ func (t *Type) Fields() []Field {
 	case wire.EncodingMsgpack:
 		return describe(t.goType, "msgpack", msgpackPair, legacy)
 	case wire.EncodingJSON:
-		return describe(t.goType, "json", jsonPair, legacy)
+		return describe(t.goType, "json", func(typ reflect.Type) (*pair, error) { return jsonPair(jsonrules.Place{Type: typ}) }, legacy)
 	}
 	return nil
 }
@@ -183,21 +185,14 @@ func (d *description) structure(prefix string, typ reflect.Type, around ...refle
 		return
 	}
 	around = append(slices.Clip(around), typ)
-	for i := range typ.NumField() {
-		f := typ.Field(i)
-		name, options, _ := strings.Cut(f.Tag.Get(d.tag), ",")
-		if name == "-" || f.Name == "_" || f.PkgPath != "" && !f.Anonymous {
-			continue
-		}
-		if inner := withoutPointers(f.Type); f.Anonymous && d.inlined(inner, name) && !slices.Contains(around, inner) {
+	for sf := range typ.Fields() {
+		switch f, inner := jsonrules.FieldOf(sf), jsonrules.Indirect(sf.Type); {
+		case f.Role == jsonrules.Ignored || f.Role == jsonrules.Unexported:
+		case f.Role == jsonrules.Embedded && d.inlined(inner) && !slices.Contains(around, inner):
 			d.structure(prefix, inner, around...)
-			continue
+		default:
+			d.value(prefix+cmp.Or(f.JSONName, f.Name), f.Type, f.JSON.MayBeOmitted(), map[reflect.Type]string{})
 		}
-		if name == "" {
-			name = f.Name
-		}
-		optional := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
-		d.value(prefix+name, f.Type, optional, map[reflect.Type]string{})
 	}
 }
 
@@ -222,6 +217,6 @@ func (d *description) packed(prefix string, typ reflect.Type) {
 
 // inlined reports whether the fields of an embedded struct are listed as fields of the
 // outer struct.
-func (d *description) inlined(typ reflect.Type, name string) bool {
-	return typ.Kind() == reflect.Struct && !d.own(typ) && name == "" && d.busy[typ] == ""
+func (d *description) inlined(typ reflect.Type) bool {
+	return !d.own(typ) && d.busy[typ] == ""
 }

@@ -1,4 +1,4 @@
-package codec
+package jsonrules
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"unicode/utf8"
 )
 
-// checkJSONText returns an error if json.Marshal has replaced invalid UTF-8 in msg while it wrote body.
+// CheckUTF8 returns an error if json.Marshal has replaced invalid UTF-8 in msg while it wrote body.
 // The replacement, U+FFFD, is a valid character too, so only a second, strict encoding can tell.
-func checkJSONText(msg any, body []byte) error {
+func CheckUTF8(msg any, body []byte) error {
 	if !bytes.Contains(body, []byte("\uFFFD")) {
 		return nil
 	}
@@ -38,6 +38,9 @@ func errNotUTF8() error {
 	return &json.UnsupportedValueError{Str: "text that is not UTF-8 can't be JSON; use []byte"}
 }
 
+// searchDepthMax ends the search in a map or a slice that contains itself.
+const searchDepthMax = 256
+
 // replacedText searches a value for invalid UTF-8 that its MarshalJSON method has written with
 // replacement characters. Bytes that the method encodes properly, such as in hex, don't match.
 type replacedText struct {
@@ -51,7 +54,7 @@ type visit struct {
 }
 
 func (r replacedText) isIn(v reflect.Value, depth int) bool {
-	if depth > 4*MaxDepth {
+	if depth > searchDepthMax {
 		return false
 	}
 	switch v.Kind() {
