@@ -338,3 +338,77 @@ func TestAKeptRequestIsRecognisedByItsReferences(t *testing.T) {
 		})
 	}
 }
+
+// exclaimer changes its copy of each request before it answers, and skips the player "nobody".
+func exclaimer(ctx *actor.Context) {
+	if m := ctx.Message().(seat); m.Player != "nobody" {
+		m.Player += "!"
+		actor.Reply(ctx, m, m.Player)
+	}
+}
+
+func TestChangedRequestsAreAnsweredOnceTheSkippedAskHasEnded(t *testing.T) {
+	for name, cancels := range map[string]bool{"it times out": false, "it is cancelled": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, _ := loggedSystem(t)
+				lobby := spawn(t, sys, "lobby", exclaimer)
+				skipped, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				go func() { _, _ = actor.Ask(skipped, lobby, seat{Player: "nobody"}) }()
+				synctest.Wait()
+				// These asks overlap, so one whose reply was withheld is always open.
+				var withheld []<-chan string
+				for range 3 {
+					withheld = append(withheld, askSeat(lobby, "ada"))
+					time.Sleep(time.Second)
+				}
+				if cancels {
+					cancel()
+				}
+				for skipped.Err() == nil {
+					withheld = append(withheld, askSeat(lobby, "ada"))
+					time.Sleep(time.Second)
+					synctest.Wait()
+				}
+				synctest.Wait()
+				require.Equal(t, "bert!", <-askSeat(lobby, "bert"))
+				for _, answer := range withheld {
+					require.Contains(t, <-answer, actor.ErrTimeout.Error())
+				}
+			})
+		})
+	}
+}
+
+// The actor answers each request three turns too late, long after its asker has given up.
+func TestLateRepliesReachNoLaterAsker(t *testing.T) {
+	for name, keep := range map[string]func(referringSeat) referringSeat{
+		"the request itself": func(m referringSeat) referringSeat { return m },
+		"a deep copy":        func(m referringSeat) referringSeat { m.Player = new(*m.Player); return m },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				type numberedSeat struct {
+					referringSeat
+					Number int
+				}
+				sys, _ := loggedSystem(t)
+				var kept []numberedSeat
+				lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+					m := ctx.Message().(numberedSeat)
+					kept = append(kept, numberedSeat{keep(m.referringSeat), m.Number})
+					if len(kept) > 3 {
+						actor.Reply(ctx, kept[len(kept)-4], "late")
+					}
+				})
+				for i := range 20 {
+					_, err := actor.AskAs[string](t.Context(), lobby, numberedSeat{referringSeat{Player: new("ada")}, i})
+					require.ErrorIs(t, err, actor.ErrTimeout)
+					time.Sleep(time.Hour)
+				}
+				require.EqualValues(t, 17, sys.Dropped(actor.DropNoRecipient))
+			})
+		})
+	}
+}

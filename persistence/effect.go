@@ -92,7 +92,7 @@ func (e Effect[S, E]) Then(f func(ctx *actor.Context, state S)) Effect[S, E] {
 // Reply returns e with an answer to the command, which is sent after the events are stored. Pass
 // the current command as request, so that the compiler checks the type of the answer. If request
 // isn't the current command, a warning is logged. The answer then becomes a dead letter if it may be
-// meant for an earlier asker: the entity has left such a request unanswered, or e also answers the
+// meant for an earlier asker: in the cases that [actor.Reply] lists, or if e also answers the
 // current command.
 //
 //	return persistence.Reply(w.Persist(Deposited{10}), command, Done{})

@@ -121,3 +121,22 @@ func TestAKeptCommandIsRecognisedByItsPointers(t *testing.T) {
 		require.Equal(t, "bert", got)
 	})
 }
+
+func TestAChangedCommandIsAnsweredAfterAnUnansweredAskHasEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		require.NoError(t, codec.Register[orderKept](sys.Registry(), "orderKept"))
+		behaviour := voucherDesk{serve: func(e voucherEffect, _, c voucherOrder) voucherEffect {
+			c.User += "!"
+			return persistence.Reply(e, c, c.User)
+		}}
+		cfg := persistence.Config[voucherOrder]{ID: "desk/1", Journal: persistence.NewMemory()}
+		desk, err := actor.SpawnTyped(sys, "", func() actor.Receiver[voucherOrder] { return persistence.New(behaviour, cfg) })
+		require.NoError(t, err)
+		_, err = actor.Ask(t.Context(), desk, voucherOrder{User: "ada"})
+		require.ErrorIs(t, err, actor.ErrTimeout)
+		got, err := actor.Ask(t.Context(), desk, voucherOrder{User: "bert"})
+		require.NoError(t, err)
+		require.Equal(t, "bert!", got)
+	})
+}
