@@ -52,7 +52,7 @@ func (o *sendQueue) beginHandover(conn *framing.Conn) {
 	}
 	if len(targets) > 0 {
 		// Waiting for the answers of asks would deadlock a long poll with the request that completes it.
-		conn.Put(core.Barrier().Append(nil))
+		conn.Put(core.Barrier(core.HandoverBarrier).Append(nil))
 		o.handovers = append(o.handovers, &handover{conn: conn, targets: targets})
 	}
 }

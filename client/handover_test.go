@@ -197,7 +197,7 @@ func (g *leavingGateway) Frame(b []byte) error {
 		g.conn.Send(core.Frame{Kind: core.Welcome}.Append(nil))
 	case f.Kind == core.Tell:
 		g.conn.Send(core.Frame{Kind: core.Goodbye}.Append(nil))
-	case f.Number == core.BarrierNumber && g.answersBarrier:
+	case f.Number == core.HandoverBarrier && g.answersBarrier:
 		g.conn.Send(core.Frame{Kind: core.Answer, Number: f.Number}.Append(nil))
 	}
 	return err
