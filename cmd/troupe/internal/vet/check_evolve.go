@@ -110,6 +110,7 @@ func (p *program) reachesOutside(call *ast.CallExpr) bool {
 var nondeterministic = []string{
 	"time.Now", "time.Since", "time.Until", "actor.Clock.Now", "actor.Context.Now", "hash/maphash.MakeSeed",
 	"os.Getenv", "os.LookupEnv", "os.Hostname", "os.Getpid",
+	"uuid.New", "uuid.NewV4", "uuid.NewV7",
 	"github.com/google/uuid.New", "github.com/google/uuid.NewString", "github.com/google/uuid.NewRandom",
 	"github.com/google/uuid.NewUUID", "github.com/google/uuid.NewV6", "github.com/google/uuid.NewV7",
 }
