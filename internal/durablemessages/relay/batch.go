@@ -48,7 +48,11 @@ type Batch struct {
 
 	// Log identifies the ordered source of the items: one partition as read by one feed, or the
 	// durable messages of one courier.
-	Log   string
+	Log string
+	// Alias is a second name of the same feed partition, or empty. A partition has two names if its
+	// topic was read both without and with an id. The entity looks for its position under both, and
+	// stores it under both. A host of release 0.11 ignores Alias.
+	Alias string
 	Items []Item
 
 	// endAttempt tells the crash-loop guard that the batch has finished. [Inlet.Screen] sets it
@@ -78,8 +82,11 @@ func Register(reg *codec.Registry) error {
 	)
 }
 
-// AppendWire appends the name of the batch's source (m.Log), and then the position, trace and
-// message of each item.
+// aliasMark precedes the optional Alias at the end of an encoded [Batch].
+const aliasMark = 1
+
+// AppendWire appends the name of the batch's source (m.Log), then the position, trace and message
+// of each item, and last the alias, if there is one.
 func (m Batch) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
 	b = wire.AppendUvarint(wire.AppendString(b, m.Log), uint64(len(m.Items)))
 	for i := range m.Items {
@@ -87,6 +94,9 @@ func (m Batch) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
 		if b, err = s.Registry.Append(s, wire.AppendString(item.At.Append(b), string(item.Trace)), item.Msg); err != nil {
 			return b, err
 		}
+	}
+	if m.Alias != "" {
+		b = wire.AppendString(append(b, aliasMark), m.Alias)
 	}
 	return b, nil
 }
@@ -103,6 +113,9 @@ func (m *Batch) DecodeWire(s codec.Scope, b []byte) error {
 			item.Msg, rest, err = s.Registry.Read(s, b)
 			return rest, err
 		})
+	}
+	if r.Len() > 0 && r.Byte() == aliasMark {
+		m.Alias = r.String()
 	}
 	return r.Err()
 }

@@ -25,8 +25,9 @@ func scope(t testing.TB) codec.Scope {
 func TestBatchesAndResultsMatchTheirGoldenBytesAndIgnoreNewFields(t *testing.T) {
 	s := scope(t)
 	for golden, msg := range map[string]any{
-		goldenBatch:  Batch{Log: "L", Items: []Item{{Msg: note{1}, Trace: "t", At: Position{1, 7}}, {Msg: note{2}, At: Position{-1, 8}}}},
-		goldenResult: Result{Confirmed: 3, Duplicates: 1},
+		goldenBatch:          Batch{Log: "L", Items: []Item{{Msg: note{1}, Trace: "t", At: Position{1, 7}}, {Msg: note{2}, At: Position{-1, 8}}}},
+		"\x01L\x00\x01\x01A": Batch{Log: "L", Alias: "A", Items: []Item{}},
+		goldenResult:         Result{Confirmed: 3, Duplicates: 1},
 	} {
 		name, body, err := s.Registry.Encode(s, nil, msg)
 		require.NoError(t, err)

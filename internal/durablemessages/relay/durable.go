@@ -16,6 +16,7 @@ type DurableBatch struct {
 	overload.Paced // a courier sends an entity only one batch at a time
 
 	Log   string
+	Alias string // always empty; it lets the type be converted to Batch
 	Items []Item // the durable messages, each created by DurableItem
 
 	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.

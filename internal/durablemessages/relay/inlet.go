@@ -72,10 +72,21 @@ type cursor struct {
 	current *run
 }
 
+// includes reports whether the entity has confirmed the record at the given position, or a later one.
+func (c *cursor) includes(at Position) bool { return c.begun && !at.After(c.confirmed) }
+
+// confirm moves the cursor forward to at.
+func (c *cursor) confirm(at Position) {
+	if !c.includes(at) {
+		c.confirmed, c.begun = at, true
+	}
+}
+
 // run is the state of one batch while its records are passed to the entity.
 type run struct {
 	inlet      *Inlet
 	cursor     *cursor
+	alias      *cursor // the cursor for Batch.Alias, or nil
 	from       actor.PID
 	items      []Item
 	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
@@ -120,6 +131,9 @@ func NewInlet(sys *actor.System, entity Entity) *Inlet { return &Inlet{sys: sys,
 func (in *Inlet) Accept(b Batch, from actor.PID) *Step {
 	in.mu.Lock()
 	r := &run{inlet: in, cursor: in.cursor(b.Log), from: from, items: b.Items, endAttempt: b.endAttempt}
+	if b.Alias != "" {
+		r.alias = in.cursor(b.Alias)
+	}
 	step := r.advance()
 	if step != nil {
 		r.cursor.current = r
@@ -154,10 +168,17 @@ func (in *Inlet) Steps() (steps []*Step) {
 	return steps
 }
 
+// isConfirmed reports whether the entity has confirmed the item with the given index, under either
+// name of its log. The caller must hold Inlet.mu.
+func (r *run) isConfirmed(index int) bool {
+	at := r.items[index].At
+	return r.cursor.includes(at) || r.alias != nil && r.alias.includes(at)
+}
+
 // advance skips the batch's records that the entity has already confirmed, and returns a reply ref
 // for the next record, or nil if none is left. The caller must hold Inlet.mu.
 func (r *run) advance() *Step {
-	for c := r.cursor; r.next < len(r.items) && c.begun && !r.items[r.next].At.After(c.confirmed); r.next++ {
+	for ; r.next < len(r.items) && r.isConfirmed(r.next); r.next++ {
 		r.duplicates++
 	}
 	if r.next == len(r.items) {
@@ -236,7 +257,7 @@ func (s *Step) IsConfirmed() bool {
 	r := s.run
 	r.inlet.mu.Lock()
 	defer r.inlet.mu.Unlock()
-	return r.cursor.begun && !r.items[s.index].At.After(r.cursor.confirmed)
+	return r.isConfirmed(s.index)
 }
 
 // IsRefused reports whether the entity has refused the record with an error that doesn't look
@@ -266,6 +287,14 @@ func (s *Step) Message() any {
 // Origin returns the name of the record's source, such as a feed partition, and the record's
 // position in that source.
 func (s *Step) Origin() (log string, at Position) { return s.run.cursor.log, s.run.items[s.index].At }
+
+// Alias returns the second name of the record's source, or "" if it has none; see [Batch].Alias.
+func (s *Step) Alias() string {
+	if s.run.alias == nil {
+		return ""
+	}
+	return s.run.alias.log
+}
 
 // Send receives the entity's reply to the record. An actor.Failure ends the batch, and any other
 // message confirms the record.
@@ -341,8 +370,11 @@ func (s *Step) Confirm(duplicate bool) {
 // It unlocks Inlet.mu, which the caller must hold.
 func (s *Step) confirmAndUnlock(duplicate bool) {
 	r := s.run
-	if c, at := r.cursor, r.items[s.index].At; s.Durable() == nil && (!c.begun || at.After(c.confirmed)) {
-		c.confirmed, c.begun = at, true
+	if item := &r.items[s.index]; item.Durable == nil {
+		r.cursor.confirm(item.At)
+		if r.alias != nil {
+			r.alias.confirm(item.At)
+		}
 	}
 	r.next++
 	if duplicate {
