@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -23,8 +24,9 @@ type counters struct{ confirmed, duplicates, skipped, deadLetters, retries atomi
 // shared holds the settings and counters that all partitions of a feed use.
 type shared struct {
 	settings
-	sys      *actor.System
-	counters counters
+	sys       *actor.System
+	counters  counters
+	histories *historyStore
 
 	account    *overload.Account
 	queue      overload.Queue // accounts for the memory of all buffered records
@@ -65,6 +67,9 @@ type buffer struct {
 	stopped     error // why a rejected record has stopped the partition, or nil
 	stalled     error
 	conditionAt int64 // the offset of the record that has stopped or stalled the partition
+	// history is the partition's history, including the progress of this assignment. saved is the latest
+	// value of it that the journal is known to have. Both are zero until the history is loaded.
+	history, saved history
 }
 
 // wake tells a partition's actor that its inbox has messages.
@@ -162,6 +167,7 @@ func (b *buffer) advance(t trimmed, topicID string) {
 	if !b.begun || t.last.After(b.done) {
 		b.done, b.begun, b.uncommitted = t.last, true, true
 		b.progress = Progress{Partition: b.id, TopicID: topicID, Offset: t.last.Offset, Epoch: t.last.Epoch}
+		b.history.next = max(b.history.next, t.last.Offset+1)
 	}
 	b.mu.Unlock()
 	b.free(t.records, t.bytes)
@@ -185,6 +191,54 @@ func (b *buffer) forget(first int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.first, b.begun, b.uncommitted = first, false, false
+}
+
+func (b *buffer) currentHistory() history {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.history
+}
+
+// changeHistory replaces the partition's history with the result of change.
+func (b *buffer) changeHistory(change func(history) history) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.history = change(b.history)
+}
+
+// unsavedHistory returns the partition's history, and reports whether the journal still lacks it.
+func (b *buffer) unsavedHistory() (history, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.history, b.history != b.saved && b.histories.exists()
+}
+
+// loadHistory replaces the partition's history with the stored one.
+func (b *buffer) loadHistory(parent context.Context) error {
+	ctx, cancel := b.limit(parent, b.timeout)
+	defer cancel()
+	stored, _, err := b.histories.load(ctx, b.id)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.history, b.saved = stored, stored
+	return err
+}
+
+// saveHistory stores the partition's history if it has changed.
+func (b *buffer) saveHistory(parent context.Context) error {
+	h, due := b.unsavedHistory()
+	if !due {
+		return nil
+	}
+	ctx, cancel := b.limit(parent, b.timeout)
+	defer cancel()
+	if err := b.histories.save(ctx, b.id, h); err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.saved = h
+	return nil
 }
 
 // fail pauses the partition because of cause, or lifts such a pause if cause is nil. It returns the
@@ -244,7 +298,8 @@ type PartitionStats struct {
 	// running. It is a [Rejection] or an error from the source.
 	Stopped error
 	// Stalled is set if the same record has been the partition's oldest unfinished one for 30 s. It
-	// describes what that record is waiting for.
+	// describes what that record is waiting for. It is also set while the partition can't begin because
+	// its history can't be read or stored.
 	Stalled error
 	// Skippable reports whether a specific record has stopped or stalled the partition, so that
 	// [Feed.Skip] applies.

@@ -8,9 +8,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 )
@@ -113,6 +115,12 @@ func (m *member) find(partitions []Partition) (found []*assignment) {
 	return found
 }
 
+func (m *member) Begin(p Partition, offset int64, isDefault bool) {
+	if a := m.active(p); a != nil {
+		a.post(a.pid, beginning{offset: offset, isDefault: isDefault})
+	}
+}
+
 func (m *member) Deliver(f Fetch) {
 	a := m.active(f.Partition)
 	if a == nil {
@@ -137,7 +145,7 @@ func (m *member) Revoke(partitions ...Partition) {
 }
 
 // finish gives up the listed partitions gracefully: it waits up to DrainTimeout for their fetched
-// records to be processed, commits, and then stops their actors.
+// records to be processed, commits, saves their histories, and then stops their actors.
 func (m *member) finish(ctx context.Context, some []*assignment) error {
 	if len(some) == 0 {
 		return nil
@@ -158,6 +166,13 @@ func (m *member) finish(ctx context.Context, some []*assignment) error {
 	}
 	// End the assignments only after the commit, which ignores partitions that have ended.
 	defer m.end(some)
+	// Save beside the commit, so that neither a slow journal nor a slow broker delays the other.
+	var saved actor.Latch
+	defer m.sys.Executor().Wait(&saved)
+	m.sys.Executor().Go(func() {
+		defer saved.Open()
+		m.saveHistories(ctx, min(m.timeout, lastSaveTimeout), some)
+	})
 	return m.commit(ctx)
 }
 
@@ -258,6 +273,24 @@ func (m *member) keepCommitting() {
 			m.setFault(&m.commitFault, err, "committing")
 		}
 	}
+}
+
+// keepSavingHistories saves the histories of the assigned partitions periodically, until the feed stops.
+func (m *member) keepSavingHistories() {
+	for m.sleep(m.life, saveEvery) {
+		m.saveHistories(m.life, saveEvery, m.all())
+	}
+}
+
+// saveHistories saves those histories of the listed partitions that have changed, and gives up after
+// timeout. One that can't be saved doesn't keep the others from being tried.
+func (m *member) saveHistories(parent context.Context, timeout time.Duration, some []*assignment) {
+	ctx, cancel := m.limit(parent, timeout)
+	defer cancel()
+	_ = await.Each(m.sys, len(some), saveWorkers, func(i int) error {
+		_ = some[i].saveHistory(ctx) // the store logs the cause, and the history stays unsaved
+		return ctx.Err()
+	})
 }
 
 // keepReading calls Source.Run until the feed stops. If Run returns early, all partitions count as

@@ -44,6 +44,15 @@ type Sink interface {
 	// Assign reports that the broker has assigned partitions to this member. The source must read
 	// them from their committed offsets.
 	Assign(partitions ...Partition)
+	// Begin reports the offset at which the source begins to read a partition. Call it between Assign
+	// and the partition's first records. isDefault specifies that the consumer group has no committed
+	// progress in the partition, so that a rule such as "the oldest record" has chosen the offset. If
+	// the feed has read the partition before, and offset lies beyond the place that it had reached, the
+	// feed then stops the partition until [Feed.Resume].
+	//
+	// The call is optional. Without it, the feed uses the first record and [Fetch].Unread instead, and
+	// so can't notice a loss in a partition from which it has never received a record.
+	Begin(p Partition, offset int64, isDefault bool)
 	// Deliver passes the next records of an assigned partition to the feed. If the feed's buffer is
 	// full, Deliver blocks for up to 100 ms, and pauses the partition if the buffer is still full.
 	// The feed retains the records, so the source must not reuse their memory.
@@ -147,9 +156,9 @@ type Fetch struct {
 	// The lag is computed from End, so keep reporting it while the partition is paused.
 	End int64
 	// Unread indicates that the consumer group had no committed offset for the partition when this
-	// assignment began. It matters only if TopicID is empty. If an entity then reports that it has
-	// already handled a record's offset, the topic may have been recreated, so the feed stops the
-	// partition.
+	// assignment began. If the feed has read the partition before, either the group has lost its
+	// offset, or the topic was recreated. Where TopicID doesn't reveal which, the feed stops the
+	// partition rather than skip a record or apply it twice.
 	Unread bool
 }
 

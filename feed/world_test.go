@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -177,7 +178,27 @@ func (w *world) host() *node {
 	n.entities, err = sharding.Start(n.Cluster, cfg)
 	require.NoError(w.t, err)
 	w.nodes = append(w.nodes, n)
+	if w.receive == nil {
+		w.shareJournal(n, cfg.ProxyOnly)
+	}
 	return n
+}
+
+// shareJournal lets the feeds of n reach the entities' journal, as troupe.EventSourced does.
+func (w *world) shareJournal(n *node, isProxy bool) {
+	cfg := reading.Config{Name: "notebook", Life: w.t.Context(), Persistence: persistence.Config[any](w.stored)}
+	if isProxy {
+		cfg.Hosts = func() (addresses []string) {
+			for _, m := range n.Members() {
+				if m.Node != n.Self() {
+					addresses = append(addresses, m.Addr)
+				}
+			}
+			return addresses
+		}
+	}
+	_, err := reading.Start(n.System(), cfg)
+	require.NoError(w.t, err)
 }
 
 // read starts the feed on a node, as a member of a group.

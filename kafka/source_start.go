@@ -34,19 +34,20 @@ func (s *session) offsetAdjuster() adjuster {
 	userAdjuster, _ := optionValue(s.source.cfg.Brokers, s.source.cfg.Client, kgo.AdjustFetchOffsetsFn).(adjuster)
 	return func(ctx context.Context, assigned assignment) (assignment, error) {
 		s.opened.Wait()
-		unknown, err := s.begin(ctx, assigned)
+		resolved, err := s.begin(ctx, assigned)
 		if err == nil && userAdjuster != nil {
 			assigned, err = userAdjuster(ctx, assigned)
 		}
 		if err != nil {
 			return nil, err
 		}
-		for p, cause := range unknown {
+		for p, cause := range resolved.unknown {
 			if assigned[p.Topic][p.Number] == s.startRule().Offset {
 				delete(assigned[p.Topic], p.Number)
 				s.undecided.add(p, cause)
 			}
 		}
+		resolved.report(assigned)
 		return assigned, nil
 	}
 }
@@ -66,15 +67,20 @@ type startResolver struct {
 
 	starts  positions                // offsets chosen for assigned partitions that have no commit
 	unknown map[feed.Partition]error // error for each partition whose start can't be determined
+	// fromConfig holds the partitions whose start an operator has chosen in SourceConfig.StartOffsets.
+	fromConfig map[feed.Partition]bool
 }
 
 // begin chooses starting offsets for the partitions in assigned that have no commit, stores them in
 // assigned, and commits them before any record is fetched. Otherwise each new owner of a partition
-// would evaluate a rule such as "start at the end" again, and skip records. The returned map holds
-// an error for each partition whose start can't be determined.
-func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Partition]error, error) {
+// would evaluate a rule such as "start at the end" again, and skip records. The result lists
+// the partitions whose start can't be determined.
+func (s *session) begin(ctx context.Context, assigned assignment) (*startResolver, error) {
+	b := &startResolver{
+		session: s, rule: s.startRule(), starts: positions{}, unknown: map[feed.Partition]error{}, fromConfig: map[feed.Partition]bool{},
+	}
 	if len(assigned) == 0 {
-		return nil, nil
+		return b, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -82,7 +88,6 @@ func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Part
 	if err != nil {
 		return nil, fmt.Errorf("read the metadata of the topics: %w", err)
 	}
-	b := &startResolver{session: s, rule: s.startRule(), starts: positions{}, unknown: map[feed.Partition]error{}}
 	if err := b.findOrigin(ctx, topics); err != nil {
 		return nil, err
 	}
@@ -95,7 +100,22 @@ func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Part
 	if err := b.store(ctx, assigned); err != nil {
 		return nil, fmt.Errorf("commit the starting positions: %w", err)
 	}
-	return b.unknown, nil
+	return b, nil
+}
+
+// report tells the feed where each partition in assigned begins, so that it notices if the group has
+// lost its offsets and would skip records.
+func (b *startResolver) report(assigned assignment) {
+	for topic, partitions := range assigned {
+		for n, offset := range partitions {
+			p := feed.Partition{Topic: topic, Number: n}
+			// The user's own callback may have chosen a rule instead of an exact offset.
+			if at := offset.EpochOffset().Offset; at >= 0 && !(startRule{offset}).atTime() {
+				unread, _ := b.unread.Load(p)
+				b.sink.Begin(p, at, unread == true && !b.fromConfig[p])
+			}
+		}
+	}
 }
 
 // findOrigin loads the consumer group's recorded starting offsets (its [origin]) into b.known, and
@@ -201,6 +221,7 @@ func (b *startResolver) inferStarts(ctx context.Context, log topicLog, withHisto
 			b.starts.set(p.Topic, n, partition.at(partition.first))
 		case ok && partition.first <= chosen && chosen <= partition.end:
 			b.starts.set(p.Topic, n, partition.at(chosen))
+			b.fromConfig[p] = true
 		default:
 			b.unknown[p] = fmt.Errorf("group %s has no offset here, and the feed can't tell history from unread records: choose a start "+
 				"from %d (read all records) to %d (skip all records), and deploy it as SourceConfig.StartOffsets[%q], "+

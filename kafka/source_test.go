@@ -313,10 +313,7 @@ func TestAPartitionStopsIfUnreadRecordsWereDeleted(t *testing.T) {
 	in.start().awaitCommit(0, 1)
 	require.NoError(t, in.feed.Stop(t.Context()))
 	in.produce(0, "a", "lost", "2")
-	var before kadm.Offsets
-	before.AddOffset(in.cfg.Topics[0], 0, 2, -1)
-	deleted, err := kadm.NewClient(in.client).DeleteRecords(t.Context(), before)
-	require.NoError(t, errors.Join(err, deleted.Error()))
+	in.deleteRecordsBefore(0, 2)
 
 	in.restart()
 	in.until("the partition has stopped", func() bool {

@@ -30,7 +30,8 @@ type recorder struct {
 type partitionLog struct {
 	records []feed.Record // the delivered records, except for control records
 	last    feed.Progress
-	fetches int // number of delivered fetches that contained records
+	fetches int   // number of delivered fetches that contained records
+	begin   int64 // the offset that the source has passed to Sink.Begin, or 0
 	end     int64
 }
 
@@ -78,6 +79,19 @@ func (r *recorder) Assign(partitions ...feed.Partition) {
 	})
 }
 
+func (r *recorder) Begin(p feed.Partition, offset int64, _ bool) {
+	r.update(func() {
+		switch {
+		case !r.assigned[p.Number]:
+			r.violate("Begin is called for partition %v, which isn't assigned", p)
+		case r.logs[p.Number].fetches > 0:
+			r.violate("Begin is called for partition %v after its first records", p)
+		default:
+			r.logs[p.Number].begin = offset
+		}
+	})
+}
+
 func (r *recorder) Deliver(f feed.Fetch) {
 	r.update(func() {
 		log := r.logs[f.Partition.Number]
@@ -94,6 +108,8 @@ func (r *recorder) Deliver(f feed.Fetch) {
 				r.violate("a fetch of partition %v has a record of %v", f.Partition, record.Partition)
 			case log.last.Partition == f.Partition && (record.Offset <= log.last.Offset || record.Epoch < log.last.Epoch):
 				r.violate("offset %d of epoch %d is delivered after offset %d of epoch %d", record.Offset, record.Epoch, log.last.Offset, log.last.Epoch)
+			case record.Offset < log.begin:
+				r.violate("offset %d is delivered, although the partition begins at %d", record.Offset, log.begin)
 			case !record.Control:
 				log.records = append(log.records, record)
 			}

@@ -91,4 +91,7 @@ package reading
 // projector jumps to the next snapshot; see gap. A projection never calls its Projector
 // concurrently, so the Projector has no lock.
 //
+// A Type also keeps the notes of feeds in the entities' journal (notes.go), because a feed may run on
+// a node that reaches that journal only through a host. They are the only events that it writes.
+//
 // Start reading with type.go, then followers.go and projector.go.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -85,6 +86,8 @@ func (s *server) answer(q query, asker actor.PID) (r result, err error) {
 		}
 	case changes:
 		r.Changes, err = t.changes.AwaitChanges(ctx, q.After, min(q.EventsMax, maxSearchEvents))
+	case newNote:
+		err = t.ReplaceNote(ctx, q.ID, states.Note{Version: q.From, Payload: q.Payload})
 	default:
 		err = fmt.Errorf("%w: this release doesn't know the query %d", persistence.ErrUnavailable, q.Subject)
 	}

@@ -21,6 +21,9 @@ const (
 	// changes asks which entities have changed since query.After, scanning at most query.EventsMax
 	// events.
 	changes
+	// newNote asks the host to store query.Payload as version query.From of the note query.ID. Hosts of
+	// release 0.11 refuse it.
+	newNote
 )
 
 // query asks a host of an entity type to read that type's stored data. Hosts keep nothing between
@@ -32,6 +35,7 @@ type query struct {
 	From, To  uint64
 	After     states.Position
 	EventsMax int
+	Payload   []byte `msgpack:",omitempty"`
 }
 
 // result is the answer to a [query]. Only the fields that belong to the query's subject are set.

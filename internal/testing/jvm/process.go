@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/testing/servertest"
@@ -74,4 +75,16 @@ func (p *Process) PID() int { return p.process.Pid }
 func (p *Process) Kill() {
 	_ = p.process.Kill() // the process may have exited already
 	<-p.ended
+}
+
+// Shutdown asks the server to stop in an orderly way, and waits for the process to exit. It kills a
+// server that takes more than two minutes, or that the platform can't signal.
+func (p *Process) Shutdown() {
+	if p.process.Signal(syscall.SIGTERM) == nil {
+		select {
+		case <-p.ended:
+		case <-time.After(2 * time.Minute):
+		}
+	}
+	p.Kill()
 }

@@ -22,6 +22,8 @@ type Options struct {
 	// Optimize enables Java's optimizing compiler and a larger heap, for benchmarks. If it is
 	// false, the broker needs much less CPU time to start.
 	Optimize bool
+	// Settings holds further lines for the broker's server.properties.
+	Settings string
 }
 
 // Server is a private broker. Its methods must not be called concurrently, except Addr.
@@ -30,18 +32,26 @@ type Server struct {
 	dir, addr string
 	opt       Options
 	process   *jvm.Process
+	zooKeeper *jvm.Process // nil unless StartOld has started the broker
 }
 
-// settings is the template of server.properties. Its arguments are the broker's address, the
-// controller's address and the data folder. The broker's session timeout is short because the
-// controller accepts a restarted broker only after the previous session has expired.
-const settings = `process.roles=broker,controller
+// kraftSettings is the template for the part of server.properties that makes the broker its own
+// controller. Its arguments are the broker's address and the controller's address. The broker's session
+// timeout is short because the controller accepts a restarted broker only after the previous session
+// has expired.
+const kraftSettings = `process.roles=broker,controller
 node.id=1
 listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
 advertised.listeners=PLAINTEXT://%[1]s
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@%[2]s
-log.dirs=%[3]s
+broker.heartbeat.interval.ms=500
+broker.session.timeout.ms=4000
+`
+
+// commonSettings is the part of server.properties that all brokers have. The data folder is relative
+// to the broker's working folder.
+const commonSettings = `log.dirs=data
 auto.create.topics.enable=false
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor=1
@@ -50,8 +60,6 @@ transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 group.initial.rebalance.delay.ms=0
 group.min.session.timeout.ms=100
-broker.heartbeat.interval.ms=500
-broker.session.timeout.ms=4000
 log.cleaner.dedupe.buffer.size=2097152
 log.index.size.max.bytes=1048576
 num.network.threads=2
@@ -77,18 +85,18 @@ func Require(t testing.TB, err error) {
 }
 
 // Start formats the storage of a broker, starts the broker and waits until it serves.
-func Start(opt Options) (s *Server, err error) {
+func Start(opt Options) (*Server, error) { return start(opt, Version, (*Server).format) }
+
+// start installs a version of Kafka, calls prepare, and runs the broker.
+func start(opt Options, version string, prepare func(*Server) error) (s *Server, err error) {
 	s = &Server{opt: opt}
-	s.installed, err = jvm.Install("kafka-"+Version, jvm.Versions{Oldest: 17},
-		jvm.Artifact{Group: "org.apache.kafka", Name: "kafka_2.13", Version: Version},
-		jvm.Artifact{Group: "org.slf4j", Name: "slf4j-simple", Version: "1.7.36"}) // a logger that needs no configuration file
-	if err != nil {
+	if s.installed, err = install(version); err != nil {
 		return nil, err
 	}
 	if s.dir, err = os.MkdirTemp("", "kafkaserver"); err != nil {
 		return nil, err
 	}
-	if err = s.format(); err == nil {
+	if err = prepare(s); err == nil {
 		err = s.Run()
 	}
 	if err != nil {
@@ -98,21 +106,37 @@ func Start(opt Options) (s *Server, err error) {
 	return s, nil
 }
 
+func install(version string) (jvm.Installation, error) {
+	runsOn := jvm.Versions{Oldest: 17}
+	if version != Version {
+		runsOn.Newest = 21 // older brokers need the security manager, which later releases of Java lack
+	}
+	return jvm.Install("kafka-"+version, runsOn,
+		jvm.Artifact{Group: "org.apache.kafka", Name: "kafka_2.13", Version: version},
+		jvm.Artifact{Group: "org.slf4j", Name: "slf4j-simple", Version: "1.7.36"}) // a logger that needs no configuration file
+}
+
 // Addr returns the address for clients.
 func (s *Server) Addr() string { return s.addr }
 
-func (s *Server) format() error {
+// configure reserves addresses for the broker and its controller, and writes server.properties. The
+// arguments of template are those two addresses.
+func (s *Server) configure(template string) (controller string, _ error) {
 	var addrs [2]string
 	for i := range addrs {
 		port, _, err := ports.Reserve()
 		if err != nil {
-			return err
+			return "", err
 		}
 		addrs[i] = ports.Addr(port)
 	}
 	s.addr = addrs[0]
-	text := fmt.Sprintf(settings, addrs[0], addrs[1], filepath.ToSlash(filepath.Join(s.dir, "data")))
-	if err := os.WriteFile(filepath.Join(s.dir, "server.properties"), []byte(text), 0o644); err != nil {
+	text := fmt.Sprintf(template, addrs[0], addrs[1]) + commonSettings + s.opt.Settings
+	return addrs[1], os.WriteFile(filepath.Join(s.dir, "server.properties"), []byte(text), 0o644)
+}
+
+func (s *Server) format() error {
+	if _, err := s.configure(kraftSettings); err != nil {
 		return err
 	}
 	clusterID := rand.Text()[:21] + "A" // 16 bytes in base64
@@ -147,7 +171,7 @@ func (s *Server) Run() error {
 	}
 	s.process = process
 	// The port accepts connections long before the broker answers, so the log tells when it is ready.
-	return process.Await("Kafka Server started")
+	return process.Await("Kafka Server started", "[KafkaServer id=1] started")
 }
 
 // Kill kills the broker, like kill -9, and waits for the process to exit.
@@ -160,5 +184,8 @@ func (s *Server) Kill() {
 // Stop kills the broker and removes its data.
 func (s *Server) Stop() {
 	s.Kill()
+	if s.zooKeeper != nil {
+		s.zooKeeper.Kill()
+	}
 	_ = os.RemoveAll(s.dir)
 }

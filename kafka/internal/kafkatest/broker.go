@@ -50,7 +50,8 @@ type Broker struct {
 	t      testing.TB
 	addr   string
 	opts   []kfake.Opt
-	shared bool // created by Start, so shared among tests under -kafka.real
+	server *kafkaserver.Server // the real broker, or nil
+	shared bool                // created by Start, so shared among tests under -kafka.real
 	killed bool
 }
 
@@ -65,7 +66,7 @@ func Start(t testing.TB) *Broker {
 	}
 	shared.once.Do(func() { shared.server, shared.err = kafkaserver.Start(kafkaserver.Options{}) })
 	kafkaserver.Require(t, shared.err)
-	b := &Broker{t: t, addr: shared.server.Addr(), shared: true}
+	b := &Broker{t: t, addr: shared.server.Addr(), server: shared.server, shared: true}
 	t.Cleanup(func() {
 		if b.killed {
 			b.Restart()
@@ -104,7 +105,7 @@ func (b *Broker) Kill() {
 	if b.Cluster != nil {
 		b.Cluster.Close()
 	} else {
-		shared.server.Kill()
+		b.server.Kill()
 	}
 }
 
@@ -113,7 +114,7 @@ func (b *Broker) Restart() {
 	b.t.Helper()
 	b.killed = false
 	if b.opts == nil {
-		require.NoError(b.t, shared.server.Run())
+		require.NoError(b.t, b.server.Run())
 		return
 	}
 	cluster, err := kfake.NewCluster(b.opts...)
