@@ -17,6 +17,10 @@
 //     delivers it. To achieve this, the entity stores the record's position together with the
 //     resulting events. If a record causes no events, its position is still stored before it is
 //     confirmed, which costs a write.
+//   - For the entities of troupe.EventSourced and troupe.DurableState, the feed also stores each
+//     partition's topic id and progress in their journal. A topic that gains an id therefore keeps
+//     its positions. If the consumer group has lost its offset and would pass over records, the
+//     partition stops until [Feed.Resume].
 //   - All other entities receive a record at least once. That includes replicated entities, and
 //     entities to which the record is forwarded. While an entity stays in memory on one node, it
 //     doesn't receive a record again that it has confirmed.
@@ -55,9 +59,14 @@ package feed
 // receive a record ahead of an earlier one. If a record can't be decoded, its entity is unknown,
 // and all later records wait until it is stored as a dead letter or skipped.
 //
+// Before the first record enters the window, the actor loads the partition's history from the
+// entities' journal, compares it with what the source reports, and saves the result (intake.go). The
+// rules of that comparison are pure functions (history.go). Afterwards the member saves the progress
+// in the history once a minute, and when it gives the partition up.
+//
 // Only the partition's actor uses the window. The actor, the source and the committing goroutine
-// share a buffer, whose mutex guards the fill level, the progress to commit and the actor's inbox.
-// Source.SetPaused is called with that mutex held. member.mu guards the set of assigned partitions.
+// share a buffer, whose mutex guards the fill level, the progress to commit, the history and the
+// actor's inbox. Source.SetPaused is called with that mutex held. member.mu guards the set of assigned partitions.
 // Commits run one at a time: each waits for the latch of the previous one.
 //
 // Start reading with source.go, then window.go and partition.go.

@@ -2,7 +2,6 @@ package feed
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -11,7 +10,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -44,11 +42,10 @@ func newHistoryStore(sys *actor.System, typeName, feed string) *historyStore {
 // exists reports whether there is a journal for the histories.
 func (s *historyStore) exists() bool { return s.notes != nil }
 
-// id returns the persistence id of the history of p. It must never change. The names are hashed because
-// together they may be too long for an id.
+// id returns the persistence id of the history of p. It must never change. The names of the feed and
+// the topic are hashed, because together they may be too long for an id.
 func (s *historyStore) id(p Partition) string {
-	sum := sha256.Sum256(append(wire.AppendString(nil, s.typeName), logID(s.feed, p, "")...))
-	return fmt.Sprintf("%s%x", journals.FeedsPrefix, sum[:16])
+	return fmt.Sprintf("%s%s/%x", journals.FeedsPrefix, s.typeName, logID(s.feed, p, ""))
 }
 
 // load returns the stored history of p, and its version. It treats a damaged history as missing, because

@@ -23,7 +23,7 @@ import (
 
 // historyID is the persistence id of the history of the partition notes/0, for the feed notes and the
 // entity type notebook.
-const historyID = journals.FeedsPrefix + "61c48ed2d073e5522f6505eb052ad9de"
+const historyID = "troupe.feeds/notebook/0cb0d724893e09c81c04127d0cb38cac"
 
 // reader is a feed whose only partition receives exactly what a test delivers.
 type reader struct {

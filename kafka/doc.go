@@ -10,7 +10,8 @@
 // A consumer group's first commit records the starting offset of every partition, for whichever
 // member of the group reads that partition later. If a partition's starting offset isn't recorded,
 // and the configured start would skip records, the feed stops that partition until you choose an
-// offset; see [SourceConfig].StartOffsets.
+// offset; see [SourceConfig].StartOffsets. If the group's offsets have expired, and it would now
+// start beyond the records that the feed has read, the partition stops until an operator resumes it.
 //
 // # Publishing
 //

@@ -20,8 +20,9 @@ type Copied struct {
 }
 
 // Copy copies the persistence ids that begin with prefix, and their feed positions, from the source
-// store to the destination. It preserves the commit order of their events. It returns what it has
-// copied, or would copy if apply is false. It fails if an id has different events in the
+// store to the destination. If prefix selects a whole entity type, the histories of that type's feeds
+// are copied too. Copy preserves the commit order of the events. It returns what it has copied, or would
+// copy if apply is false. It fails if an id has different events in the
 // destination, or is damaged in the source. Calling Copy again resumes an interrupted copy, and
 // copies anything that was added to the source meanwhile.
 //
@@ -99,7 +100,27 @@ func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, grou
 			group = nil
 		}
 	}
-	return f(ctx, group)
+	if err := f(ctx, group); err != nil {
+		return err
+	}
+	return c.eachFeedHistory(ctx, f)
+}
+
+// eachFeedHistory calls f with the id of each feed history that belongs to an entity type which is copied
+// as a whole, unless c.prefix already selects that id.
+func (c *copier) eachFeedHistory(ctx context.Context, f func(ctx context.Context, group []string) error) error {
+	if _, entity, _ := strings.Cut(c.prefix, "/"); entity != "" || strings.HasPrefix(journals.FeedsPrefix, c.prefix) {
+		return nil
+	}
+	for id, err := range ids(ctx, c.from, journals.FeedsPrefix+c.prefix) {
+		if err != nil {
+			return copyError(id, err)
+		}
+		if err := f(ctx, []string{id}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withPositions appends to group the separate persistence id that stores the feed positions of id,

@@ -35,6 +35,22 @@ func TestACopyHasTheFeedPositionsOfItsIDs(t *testing.T) {
 	require.False(t, hasPositions(t, to, "b/1"))
 }
 
+func TestACopyOfAWholeTypeHasTheHistoriesOfItsFeeds(t *testing.T) {
+	const ofA, ofB = journals.FeedsPrefix + "a/1f", journals.FeedsPrefix + "b/1f"
+	from := filled(t)
+	for _, id := range []string{ofA, ofB} {
+		require.NoError(t, from.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{{Seq: 1, Name: journals.HandledName}}))
+	}
+	for prefix, want := range map[string][]string{"": {ofA, ofB}, "a/": {ofA}, "a/1": nil} {
+		to := persistence.NewMemory()
+		_, err := repair.Copy(t.Context(), from, to, prefix, true)
+		require.NoError(t, err)
+		got, err := to.IDs(t.Context(), journals.FeedsPrefix, "", 10)
+		require.NoError(t, err)
+		require.ElementsMatch(t, want, got, "prefix %q", prefix)
+	}
+}
+
 func TestTruncateDeletesTheFeedPositionsOfItsID(t *testing.T) {
 	s := withPositions(t)
 	for _, apply := range []bool{false, true} {

@@ -11,7 +11,8 @@
 //     suffices for deduplication. The inlet keeps that position in memory; package persistence
 //     stores it. An entity may ask for durable messages sooner, in order to store them in the same
 //     append as the previous ones; see [Step.SendNext].
-//   - The inlet skips feed records that it knows the entity has confirmed.
+//   - The inlet skips feed records that it knows the entity has confirmed, under either name of their
+//     log; see [Batch].Alias.
 //   - Once a batch has run for 250 ms, it ends with the next confirmation, so that a slow entity
 //     still reports its progress.
 package relay

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -57,6 +58,37 @@ type metering struct {
 	meters      map[*simtest.Node]*sharding.Sharding[meterReading]
 	feeds       []*feed.Feed
 	deadLetters *simtest.Service[int, bool]
+	hasIDs      bool // whether the broker's fetches currently have the topic's id
+}
+
+// idSource is a source whose fetches lack the topic's id while m.hasIDs is false, as those of a broker that
+// is upgraded or downgraded do. The topic is never created again, so its id stays "0".
+type idSource struct {
+	feed.Source
+	m *metering
+}
+
+type idSink struct {
+	feed.Sink
+	m *metering
+}
+
+func (s idSource) Run(ctx context.Context, sink feed.Sink) error {
+	return s.Source.Run(ctx, idSink{sink, s.m})
+}
+
+func (s idSource) Commit(ctx context.Context, progress []feed.Progress) error {
+	for i := range progress {
+		progress[i].TopicID = "0"
+	}
+	return s.Source.Commit(ctx, progress)
+}
+
+func (s idSink) Deliver(f feed.Fetch) {
+	if !s.m.hasIDs {
+		f.TopicID = ""
+	}
+	s.Sink.Deliver(f)
 }
 
 func (m *metering) open(n *simtest.Node, cl *cluster.Cluster) (err error) {
@@ -75,8 +107,12 @@ func (m *metering) open(n *simtest.Node, cl *cluster.Cluster) (err error) {
 	if err != nil {
 		return err
 	}
+	// As troupe.EventSourced does, let the feed keep its histories in the entities' journal.
+	if _, err := reading.Start(cl.System(), reading.Config{Name: "meter", Life: context.Background(), Persistence: persistence.Config[any]{Journal: store}}); err != nil {
+		return err
+	}
 	f, err := feed.Start(cl, m.meters[n], feed.Config[meterReading]{
-		Name: "readings", Source: m.topic.Source("g"), BufferRecords: 16, Timeout: 3 * time.Second, CommitEvery: 3 * time.Second,
+		Name: "readings", Source: idSource{m.topic.Source("g"), m}, BufferRecords: 16, Timeout: 3 * time.Second, CommitEvery: 3 * time.Second,
 		Decode: func(r *feed.Record) (meterReading, error) {
 			number, _ := strconv.Atoi(string(r.Value))
 			if isUndecodable(number) {
@@ -127,6 +163,8 @@ func TestEachRecordOfAFeedHasOneEffectOrIsADeadLetter(t *testing.T) {
 				m.topic.SetDown(true)
 				c.Sleep(6 * time.Second)
 				m.topic.SetDown(false)
+			case 2:
+				m.hasIDs = !m.hasIDs
 			}
 		})
 		w.SetSwarm(drawn(w))
