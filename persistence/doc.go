@@ -67,9 +67,9 @@
 //   - An older release of the application doesn't destroy unknown fields: stored fields that its Go
 //     types lack. A durable state keeps an unknown field with the struct that contained it, until
 //     that struct is removed or replaced. If a command may have changed or moved such a struct, and
-//     the struct has no key (see [NewState]), the command fails with [ErrUnavailable]. A snapshot
-//     that was saved while unknown fields were ignored causes no deletion of events, and a release
-//     that knows the fields skips it.
+//     the struct has no key (see [NewState]), the command fails with [ErrUnavailable]. So does a
+//     command that resets the whole state. A snapshot that was saved while unknown fields were
+//     ignored causes no deletion of events, and a release that knows the fields skips it.
 //   - Unknown fields in data from before Troupe 0.5 never cause a command to fail, and don't
 //     prevent the deletion of events. A release that knows such a field replays the events that
 //     remain.

@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -56,8 +57,8 @@ const DeletedName = "troupe.persistence.Deleted.v1"
 // the struct's id field, such as ID, UUID, Key, SKU, or TaskID in a Task. A command fails with
 // [ErrUnavailable] if it may have changed or moved a struct that has unknown fields and no key.
 //
-//   - The whole state needs no key. It keeps its unknown fields even if a command sets it to zero,
-//     so use [Effects.Delete] to start afresh.
+//   - The whole state needs no key. If it has unknown fields, a command that sets it to its zero or
+//     initial value fails, because it may or may not mean to clear them. [Effects.Delete] clears them.
 //   - A key that is unique in the state identifies a struct wherever it moves. Otherwise it
 //     identifies the struct within its field, list or map, and a move may fail.
 //   - An empty key counts as no key. The number 0 is a key only in a tagged field.
@@ -116,8 +117,9 @@ type wholeStates struct {
 func (w *wholeStates) skipCheck() { w.skipsCheck = true }
 
 // keepUnknown returns the payload of the next durable state, with the unknown fields of the stored
-// state. A state of another registered type starts without them.
-func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byte) ([]byte, error) {
+// state. A state of another registered type starts without them. isRepeated is set if the entity stores
+// its state again for its own bookkeeping, without the command's asking for that.
+func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byte, isRepeated bool) ([]byte, error) {
 	if w.original == nil {
 		return payload, nil
 	}
@@ -125,14 +127,29 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if t, err := sys.Registry().Named(w.original.Name); err != nil || t.Name() != name {
 		return payload, nil
 	}
-	payload, dropped, err := w.store.counts.layouts.KeepUnknown(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
+	layouts := &w.store.counts.layouts
+	merged, dropped, err := layouts.KeepUnknown(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
+	if err == nil && !isRepeated {
+		err = layouts.CheckReset(sys.Scope(), name, payload, merged, w.encodedInitial(name))
+	}
 	// Report a temporary error: a release that knows the fields can handle the command, so a feed
 	// must redeliver the record instead of rejecting it.
 	if err != nil {
 		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
 	}
 	w.store.logFields(ctx, zerolog.WarnLevel, dropped, droppedMessage)
-	return payload, nil
+	return merged, nil
+}
+
+// encodedInitial returns the payload of the behaviour's first state, or nil if that can't be stored under
+// the wire name name.
+func (w *wholeStates) encodedInitial(name string) []byte {
+	state := reflect.ValueOf(w.store.behaviour.initialState()).Elem().Interface()
+	storedAs, payload, err := w.store.cfg.Adapters.Encode(w.store.sys.Scope(), state)
+	if err != nil || storedAs != name {
+		return nil
+	}
+	return payload
 }
 
 // apply is called with the events of a command. It remembers the new state's tags and unknown fields.

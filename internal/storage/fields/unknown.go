@@ -63,6 +63,8 @@ type search struct {
 	root  *root
 
 	owners *owners // if not nil, collects the struct types with unknown fields
+	// skipsHarmless omits the unknown fields that are empty, or are flagged as old.
+	skipsHarmless bool
 }
 
 // finds reports whether value contains fields that the layout l lacks. If paths isn't nil, it adds
@@ -107,6 +109,7 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		switch {
 		case f != nil:
 			found = f.kind != opaque && s.finds(f.layout, item, inner, paths) || found
+		case s.skipsHarmless && (blank(syn, item) || syn.isOld(key)):
 		case !syn.isNil(item):
 			found = true
 			if s.owners != nil {
