@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/readers/states"
@@ -117,6 +118,11 @@ func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
 // NewCursor implements [states.Persistent].
 func (a *eventSourced[S, C, E]) NewCursor(sys *actor.System) states.Cursor {
 	return a.entity.store.newCursor(sys)
+}
+
+// Treatment lets the record of stored fields find the types that only the adapters read.
+func (a *eventSourced[S, C, E]) Treatment(t *codec.Type) (isAdapted, isDropped bool) {
+	return a.entity.store.cfg.Adapters.treatment(t)
 }
 
 func (a *eventSourced[S, C, E]) commandVariable() any { return &a.command }

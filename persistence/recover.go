@@ -170,6 +170,9 @@ func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 // rebuild recovers the state up to the sequence number highest, and completes any unfinished
 // erasure.
 func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
+	if err := s.checkFields(l, !s.readOnly()); err != nil {
+		return nil, err
+	}
 	r := newRecovery(s, l, highest)
 	err := r.restore()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/storage/fieldrecord"
 	"github.com/troupe-go/troupe/internal/storage/holds"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
@@ -34,6 +35,7 @@ type Components struct {
 	hosted   []hostedType
 	outboxes []Outbox
 	holds    holdDirectory
+	fields   fieldChecks
 }
 
 // OpenComponents starts what the components of every node rely on, and returns an empty record of
@@ -41,7 +43,7 @@ type Components struct {
 func OpenComponents(life *ending.Context, cl *cluster.Cluster, settings *config.Config, stores *Stores) (_ *Components, err error) {
 	cs := &Components{
 		cluster: cl, sys: cl.System(), life: life, settings: settings, stores: stores, store: stores.Store(),
-		types: map[string]*entityType{},
+		types: map[string]*entityType{}, fields: fieldrecord.NewChecks(life, cl.System()),
 	}
 	storehealth.WatchConnections(life, cs.sys, cs.store)
 	if err := receptionist.Start(cl); err != nil {
@@ -58,6 +60,9 @@ func OpenComponents(life *ending.Context, cl *cluster.Cluster, settings *config.
 func (cs *Components) Finish() error {
 	component.AnnounceTypes(cs.sys)
 	if err := errors.Join(cs.checkTypes(), checkEntityTypes(cs.sys, cs.settings)); err != nil {
+		return err
+	}
+	if err := cs.fields.Finish(); err != nil {
 		return err
 	}
 	// Couriers start only after setup, because an outbox may be declared before its entity types.

@@ -58,11 +58,11 @@ func (s *diskRecorder) writing(p *process, id string, text func() string) *entry
 
 // appending adds an append by p to the failure report's timeline, with the events in readable form,
 // and returns the new entry. It returns nil for an empty append, for the internal ids of sharding,
-// of the outbox, of the projections' holds, of replication and of feeds, and if the run doesn't record
-// details.
+// of the outbox, of the projections' holds, of replication, of feeds and of the stored fields, and if the
+// run doesn't record details.
 func (s *diskRecorder) appending(p *process, id string, events []persistence.Event) *entry {
 	isInternal := strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || strings.HasPrefix(id, journals.HoldsPrefix) ||
-		strings.HasPrefix(id, journals.BacklogPrefix) || strings.HasPrefix(id, journals.FeedsPrefix)
+		strings.HasPrefix(id, journals.BacklogPrefix) || strings.HasPrefix(id, journals.FeedsPrefix) || strings.HasPrefix(id, journals.FieldsPrefix)
 	if isInternal || len(events) == 0 { // an empty append verifies the owner
 		return nil
 	}

@@ -13,7 +13,9 @@
 // An unknown field stays with the struct that contains it. That struct is recognised in the new
 // payload by its key, and a struct without a key by being unchanged in the same field, map entry or
 // list. If it isn't found, it was removed, unless the new payload has another struct that could be
-// it. In that case the new payload is refused.
+// it. In that case the new payload is refused. So is one that resets the whole state.
+//
+// An [Outline] describes the fields of a type, so that a later release can tell whether it has renamed one.
 package fields
 
 // # Design

@@ -100,7 +100,7 @@ func TestAProjectionThatHasMissedTheJournalOfItsEntitiesStartsOver(t *testing.T)
 		l := &ledger{own: second, readsNode: true}
 		n := troupetest.Start(t, l.setup)
 		l.deposit(t, l.accounts, 3)
-		require.EqualValues(t, 3, l.deposit(t, l.others, 2).Offset.Commit, "the first event records the projection's hold")
+		require.EqualValues(t, 4, l.deposit(t, l.others, 2).Offset.Commit, "the first two events record the stored fields and the projection's hold")
 		require.Zero(t, l.handled.Load())
 
 		l.readsNode = false

@@ -1,0 +1,226 @@
+package fields
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// A decoder ignores a stored field that its type lacks, and leaves a missing field zero. After a field
+// is renamed, all its stored values therefore read as zero. A payload can't reveal that, because it
+// looks the same if one field was removed and another added years later. So hosts record an Outline of
+// each stored type, and the next release compares its own with it.
+
+// Outline describes the stored fields of a registered type, independently of its Go names. Its JSON form
+// is a stored format.
+type Outline struct {
+	// Root describes the whole value. It has no name.
+	Root OutlineField `json:"root"`
+	// Structs lists each struct type of the value once. Fields refer to them by number, starting at 1,
+	// so that the size of an outline doesn't depend on how often a type is used, or contains itself.
+	Structs []OutlineStruct `json:"structs,omitempty"`
+}
+
+// OutlineStruct describes one struct type of an [Outline].
+type OutlineStruct struct {
+	Fields  []OutlineField `json:"fields,omitempty"`  // sorted by name
+	Removed []string       `json:"removed,omitempty"` // sorted names that the struct ignores on purpose
+}
+
+// OutlineField describes one stored field.
+type OutlineField struct {
+	Name    string   `json:"name,omitempty"`
+	Aliases []string `json:"aliases,omitempty"` // further names under which the field is read
+	Kind    string   `json:"kind"`              // result of kindName
+	// Struct is the number of the struct that the field is, or that its lists and maps hold, and Key the
+	// number of the struct that is the key of such a map. They are 0 if there is none.
+	Struct int `json:"struct,omitempty"`
+	Key    int `json:"key,omitempty"`
+}
+
+// Outline describes the type with the given wire name. It also returns the interface types among the
+// type's fields, whose values are other registered types. The outline has no structs if the type encodes
+// itself, or isn't registered.
+func (x *Index) Outline(reg *codec.Registry, name string) (_ Outline, interfaces []reflect.Type) {
+	r := x.root(reg, name)
+	if r == nil || r.kind == opaque {
+		return Outline{}, nil
+	}
+	o := outliner{syntax: r.syntax, numbers: map[*layout]int{}}
+	root := o.field("", r.layout)
+	if r.syntax == (jsonText{}) { // JSON stores a value in an interface without its type
+		o.interfaces = nil
+	}
+	return Outline{root, o.structs}, o.interfaces
+}
+
+// outliner builds an [Outline].
+type outliner struct {
+	syntax     syntax
+	structs    []OutlineStruct
+	numbers    map[*layout]int
+	interfaces []reflect.Type
+}
+
+func (o *outliner) field(name string, l *layout) OutlineField {
+	f := OutlineField{Name: name, Kind: kindName(l.goType)}
+	var seen []*layout // a list or a map may contain itself
+	for ; (l.kind == list || l.kind == mapping) && !slices.Contains(seen, l); l = l.elem {
+		seen = append(seen, l)
+		if l.mapKey != nil {
+			f.Key = cmp.Or(f.Key, o.field("", l.mapKey).Struct)
+		}
+	}
+	switch {
+	case l.kind == structure:
+		f.Struct = o.number(l)
+	case l.kind == dynamic && !slices.Contains(o.interfaces, l.goType):
+		o.interfaces = append(o.interfaces, l.goType)
+	}
+	return f
+}
+
+// number adds the struct l to the outline unless it is there, and returns its number.
+func (o *outliner) number(l *layout) int {
+	if number, ok := o.numbers[l]; ok {
+		return number
+	}
+	o.structs = append(o.structs, OutlineStruct{})
+	number := len(o.structs)
+	o.numbers[l] = number
+	var s OutlineStruct
+	if o.syntax == (msgpack{}) && isStoredAsArray(l.goType) {
+		for i, f := range slices.DeleteFunc(slices.Clone(l.members), func(f *field) bool { return !f.listable() }) {
+			s.Fields = append(s.Fields, o.field("#"+strconv.Itoa(i+1), f.layout))
+		}
+	} else {
+		s = o.namedFields(l)
+	}
+	o.structs[number-1] = s
+	return number
+}
+
+// namedFields describes a struct whose fields are stored by name. They are sorted, so that reordering
+// them in the program doesn't change the outline.
+func (o *outliner) namedFields(l *layout) (s OutlineStruct) {
+	names, aliases := slices.Sorted(maps.Keys(l.fields)), map[*field][]string{}
+	for _, name := range names {
+		if f := l.fields[name]; f.kind == removed {
+			s.Removed = append(s.Removed, name)
+		} else if name != f.name {
+			aliases[f] = append(aliases[f], name)
+		}
+	}
+	for _, name := range names {
+		f := l.fields[name]
+		for hidden := []*field{}; !f.listable() && f.fields[name] != nil && !slices.Contains(hidden, f); f = f.fields[name] {
+			hidden = append(hidden, f) // the layout lists an embedded struct instead of its field of the same name
+		}
+		if f.kind != removed && name == f.name && f.listable() {
+			described := o.field(name, f.layout)
+			described.Aliases = aliases[f]
+			s.Fields = append(s.Fields, described)
+		}
+	}
+	return s
+}
+
+// isStoredAsArray reports whether msgpack stores the fields of the struct type t by position.
+func isStoredAsArray(t reflect.Type) bool {
+	f, ok := t.FieldByName("_msgpack")
+	options := strings.Split(f.Tag.Get("msgpack"), ",")
+	return ok && len(f.Index) == 1 && (slices.Contains(options, "as_array") || slices.Contains(options, "asArray"))
+}
+
+// kindName groups the types of fields. A field that is renamed keeps its kind, even if it also becomes
+// a pointer, or a wider number.
+func kindName(t reflect.Type) string {
+	switch k := t.Kind(); {
+	case t == reflect.TypeFor[time.Time]():
+		return "time"
+	case k >= reflect.Int && k <= reflect.Float64:
+		return "number"
+	case k == reflect.Slice || k == reflect.Array:
+		return "list"
+	default:
+		return k.String()
+	}
+}
+
+// Rename is a field that a struct has lost without declaring it, and a field of the same kind that the
+// struct has gained.
+type Rename struct {
+	Within       string // path from the whole value to the struct, with a dot after each name
+	Lost, Gained string // stored names
+}
+
+// RenamesSince compares o with an earlier outline of its type, and returns the fields that may have been
+// renamed. ignoresCase specifies whether the type's decoder ignores the case of names, as JSON's does.
+//
+// Swapping the two outlines finds the same pairs. So if one release may follow another, it may also
+// precede it.
+func (o Outline) RenamesSince(earlier Outline, ignoresCase bool) []Rename {
+	s := renameSearch{was: earlier, now: o, ignoresCase: ignoresCase, visited: map[[2]int]bool{}}
+	s.compareFields(earlier.Root, o.Root, "")
+	return s.found
+}
+
+// renameSearch compares the structs that have the same location in two outlines.
+type renameSearch struct {
+	was, now    Outline
+	ignoresCase bool
+	visited     map[[2]int]bool // pairs of struct numbers in was and now
+	found       []Rename
+}
+
+func (s *renameSearch) compareFields(was, now OutlineField, within string) {
+	s.compareStructs(was.Struct, now.Struct, within)
+	s.compareStructs(was.Key, now.Key, within+mapKeyName+".")
+}
+
+func (s *renameSearch) compareStructs(wasNumber, nowNumber int, within string) {
+	pair := [2]int{wasNumber, nowNumber}
+	if wasNumber < 1 || wasNumber > len(s.was.Structs) || nowNumber < 1 || nowNumber > len(s.now.Structs) || s.visited[pair] {
+		return
+	}
+	s.visited[pair] = true
+	was, now := s.was.Structs[wasNumber-1], s.now.Structs[nowNumber-1]
+	gained := s.unknownTo(was, now.Fields)
+	for _, lost := range s.unknownTo(now, was.Fields) {
+		if at := slices.IndexFunc(gained, func(f OutlineField) bool { return f.Kind == lost.Kind }); at >= 0 {
+			s.found = append(s.found, Rename{within, lost.Name, gained[at].Name})
+		}
+	}
+	for _, f := range now.Fields {
+		if at := s.counterpart(was, f); at >= 0 {
+			s.compareFields(was.Fields[at], f, within+f.Name+".")
+		}
+	}
+}
+
+// unknownTo returns those of fields that the struct other neither has nor declares as removed.
+func (s *renameSearch) unknownTo(other OutlineStruct, fields []OutlineField) []OutlineField {
+	return slices.DeleteFunc(slices.Clone(fields), func(f OutlineField) bool {
+		return s.counterpart(other, f) >= 0 || s.includes(other.Removed, f.Name)
+	})
+}
+
+// counterpart returns the index of the field of other that is f under any of its names, or -1.
+func (s *renameSearch) counterpart(other OutlineStruct, f OutlineField) int {
+	if at := slices.IndexFunc(other.Fields, func(g OutlineField) bool { return g.Name == f.Name }); at >= 0 {
+		return at
+	}
+	return slices.IndexFunc(other.Fields, func(g OutlineField) bool {
+		return s.ignoresCase && strings.EqualFold(g.Name, f.Name) || s.includes(g.Aliases, f.Name) || s.includes(f.Aliases, g.Name)
+	})
+}
+
+func (s *renameSearch) includes(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(n string) bool { return n == name || s.ignoresCase && strings.EqualFold(n, name) })
+}
