@@ -49,7 +49,8 @@ func (Effects[S, E]) Refuse(err error) Effect[S, E] { return Effect[S, E]{plan: 
 // Delete erases the actor's stored data: its events or states, its snapshots, and its remembered
 // commands. The actor continues with its initial state, and sequence numbers keep counting up. Readers
 // of the journal receive a [Deleted]. Unless the effect has tags of its own, that event takes over the
-// tags of the stored events, which the actor has to read for that purpose.
+// tags of the stored events, which the actor has to read for that purpose. Of events that were deleted
+// earlier, it takes over the tags that projections select.
 //
 // The data needed to recognise redeliveries remains: feed positions and the hashed ids of commands. The
 // reply to the deleting command remains only if it is a number, a boolean or a zero value. With

@@ -2,12 +2,7 @@ package persistence
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"slices"
-	"strings"
 
-	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 )
 
@@ -32,57 +27,6 @@ func (s *storage) eraseTo(l *idleTimeout, to uint64) error {
 		l.progress()
 		return cfg.Snapshots.DeleteSnapshots(l, cfg.ID, 0, to)
 	})
-}
-
-// maxInheritedTags limits the tags that a deletion takes over from the deleted events, so that it fits
-// into one append.
-const maxInheritedTags = 10_000
-
-// storedTags returns a function, for actor.Await, that collects the program's tags from the events in the
-// range [from, to] that follow the last deletion. It returns at most maxInheritedTags+1.
-//
-// A deletion without tags of its own takes these over. A reader that filters by tag thus learns that the
-// data which it has seen is gone, and no other reader learns of the entity.
-func (s *storage) storedTags(from, to uint64) func(context.Context) ([]string, error) {
-	return timed(s, func(l *idleTimeout) ([]string, error) {
-		found := map[string]bool{}
-		// A damaged event must not prevent an erasure, so the search continues after it. The error doesn't
-		// locate the damage if earlier events were deleted, so the step grows until an event can be read.
-		for next, step := from, uint64(1); next <= to; next, step = next+step, 2*step {
-			last, err := s.addTags(l, found, next, to)
-			if !errors.Is(err, ErrCorrupt) {
-				return slices.Sorted(maps.Keys(found)), err
-			}
-			if last > 0 {
-				next, step = last+1, 1
-			}
-		}
-		return slices.Sorted(maps.Keys(found)), nil
-	})
-}
-
-// addTags does the work of [storage.storedTags] up to the first error. It returns the sequence number of
-// the last event that it has read, or 0.
-func (s *storage) addTags(l *idleTimeout, found map[string]bool, from, to uint64) (last uint64, _ error) {
-	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, from, to) {
-		if err != nil {
-			return last, err
-		}
-		l.progress()
-		last = e.Seq
-		switch e.Name {
-		case DeletedName:
-			clear(found)
-		case journals.HandledName:
-		default:
-			for _, tag := range e.Tags {
-				if !strings.HasPrefix(tag, traceTag) && len(found) <= maxInheritedTags {
-					found[tag] = true
-				}
-			}
-		}
-	}
-	return last, nil
 }
 
 // erasingTo returns the sequence number up to which a postponed erasure will delete events, or 0 if

@@ -62,22 +62,22 @@ func StartProjection(cs *Components, name string, of sharding.Region, cfg Projec
 type holdDirectory interface {
 	Start() error
 	Describe(name, role string, journal persistence.ReadJournal)
-	Waive(name string)
+	Waive(name string, filter persistence.Filter)
 }
 
 // holdDeletions makes the deletions of all nodes wait for the projection behind ref, unless it may
 // miss deleted events.
 func holdDeletions(cs *Components, cfg ProjectionConfig, ref actor.Ref[projection.Command]) error {
 	c := cfg.Projection
-	if c.MayMissDeleted {
-		cs.holds.Waive(c.Name)
-		return nil
-	}
 	journal := c.Journal
 	if two, ok := journal.(entityJournal); ok {
 		journal = two.ReadJournal
 	}
 	cs.holds.Describe(c.Name, cfg.Role, journal)
+	if c.MayMissDeleted {
+		cs.holds.Waive(c.Name, c.Filter)
+		return nil
+	}
 	return projection.HoldDeletions(cs.sys, c.Name, c.Filter, ref)
 }
 

@@ -98,7 +98,10 @@ func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
 	p.status.Missed += uint64(len(deleted))
 	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {
 		e := deleted[0]
-		ctx.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.ID).Uint64("event", e.Seq).Uint64("missed", p.status.Missed).
-			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them", e.ID, e.Seq))
+		text := fmt.Sprintf("events of %q up to %d were deleted before the projection had read them", e.ID, e.Seq)
+		if p.cfg.Filter.Tag != "" { // the journal only knows that the events had some tag
+			text += "; that is harmless if none had the projection's tag"
+		}
+		ctx.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.ID).Uint64("event", e.Seq).Uint64("missed", p.status.Missed).Msg(text)
 	}
 }

@@ -95,22 +95,26 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 	if !apply {
 		return events, nil
 	}
-	if err := deletePositions(ctx, s, id); err != nil {
+	// With its feed positions, the entity would skip records as duplicates when a feed is rewound to
+	// restore the deleted events.
+	if err := deleteAuxiliary(ctx, s, journals.PositionsID(id)); err != nil {
 		return events, err
+	}
+	if after == 0 { // otherwise the tags belong to events before the remaining ones
+		if err := deleteAuxiliary(ctx, s, journals.TagsID(id)); err != nil {
+			return events, err
+		}
 	}
 	return events, s.SetHead(ctx, id, short)
 }
 
-// deletePositions deletes the stored positions of the feed records that produced no events for id.
-// Otherwise the entity would skip records as duplicates when a feed is rewound to restore the
-// deleted events.
-func deletePositions(ctx context.Context, s Store, id string) error {
-	positionsID := journals.PositionsID(id)
-	head, err := s.ReadHead(ctx, positionsID)
+// deleteAuxiliary deletes a persistence id in which an entity keeps data beside its history.
+func deleteAuxiliary(ctx context.Context, s Store, id string) error {
+	head, err := s.ReadHead(ctx, id)
 	if err != nil || head == (persistence.Head{}) {
 		return err
 	}
-	return s.SetHead(ctx, positionsID, persistence.Head{})
+	return s.SetHead(ctx, id, persistence.Head{})
 }
 
 // restoreOrDelete is the advice for an id of which nothing can be saved. The tool's command truncate

@@ -88,7 +88,7 @@ func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, grou
 	var group []string
 	for id, err := range ids(ctx, c.from, c.prefix) {
 		if err == nil && c.selects(id) {
-			group, err = c.withPositions(ctx, append(group, id), id)
+			group, err = c.withAuxiliary(ctx, append(group, id), id)
 		}
 		if err != nil {
 			return copyError(id, err)
@@ -123,18 +123,22 @@ func (c *copier) eachFeedHistory(ctx context.Context, f func(ctx context.Context
 	return nil
 }
 
-// withPositions appends to group the separate persistence id that stores the feed positions of id,
-// if it exists and c.prefix doesn't already select it.
-func (c *copier) withPositions(ctx context.Context, group []string, id string) ([]string, error) {
-	positionsID := journals.PositionsID(id)
-	if strings.HasPrefix(positionsID, c.prefix) {
-		return group, nil
+// withAuxiliary appends to group the separate persistence ids that store the feed positions of id and
+// the tags of its deleted events, if they exist and c.prefix doesn't already select them.
+func (c *copier) withAuxiliary(ctx context.Context, group []string, id string) ([]string, error) {
+	for _, auxiliary := range []string{journals.PositionsID(id), journals.TagsID(id)} {
+		if strings.HasPrefix(auxiliary, c.prefix) {
+			continue
+		}
+		head, err := c.from.ReadHead(ctx, auxiliary)
+		if err != nil {
+			return group, err
+		}
+		if head.Highest > 0 {
+			group = append(group, auxiliary)
+		}
 	}
-	head, err := c.from.ReadHead(ctx, positionsID)
-	if err != nil || head.Highest == 0 {
-		return group, err
-	}
-	return append(group, positionsID), nil
+	return group, nil
 }
 
 // heads returns the heads of id in the source and in the destination, and fails if the two

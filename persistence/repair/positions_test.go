@@ -60,3 +60,21 @@ func TestTruncateDeletesTheFeedPositionsOfItsID(t *testing.T) {
 	}
 	require.True(t, hasPositions(t, s, "b/1"))
 }
+
+func TestTheTagsOfDeletedEventsFollowTheirID(t *testing.T) {
+	s, to, tagsID := withPositions(t), persistence.NewMemory(), journals.TagsID("a/1")
+	require.NoError(t, s.Append(t.Context(), tagsID, actor.Epoch{}, []persistence.Event{{Seq: 1, Name: journals.HandledName}}))
+	hasTags := func(s *persistence.Memory) bool {
+		highest, err := s.HighestSeq(t.Context(), tagsID)
+		require.NoError(t, err)
+		return highest > 0
+	}
+	_, err := repair.Copy(t.Context(), s, to, "a/", true)
+	require.NoError(t, err)
+	require.True(t, hasTags(to))
+	for _, after := range []uint64{5, 0} {
+		_, err := repair.Truncate(t.Context(), s, "a/1", after, true)
+		require.NoError(t, err)
+		require.Equal(t, after > 0, hasTags(s))
+	}
+}

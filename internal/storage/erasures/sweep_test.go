@@ -108,7 +108,7 @@ func TestAnEmptyLedgerIsReadAgainOnlyAfterARemovalOrWithAReader(t *testing.T) {
 		removals.Add(1)
 		time.Sleep(time.Hour)
 		require.EqualValues(t, 2, journal.replays.Load())
-		l.gate.Add(retention.Reader{})
+		l.gate.Add(retention.Reader{Await: func(context.Context, string, uint64) error { return nil }})
 		time.Sleep(3 * sweepPause)
 		require.EqualValues(t, 5, journal.replays.Load())
 	})

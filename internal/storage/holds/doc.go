@@ -11,6 +11,9 @@
 //   - A node reads the records before it deletes events. For a routine deletion, the read may be up
 //     to a second old. A node that declares no projection and deletes nothing never reads them.
 //   - The deleting node asks a member that declares the projection whether it has handled the events.
+//   - A record includes the projection's tag, so that a host knows which deletions concern it. A
+//     projection that may miss deleted events is recorded only if it has a tag. That record delays
+//     nothing and is never removed; it makes hosts remember the tag when they delete old events.
 //   - A record never expires while a member declares its projection.
 //
 // # The end of a hold
@@ -30,4 +33,7 @@
 // The records of a journal are the newest event of the persistence id "troupe.holds/" + the system's
 // name, followed by "/second" in a journal that isn't the writer's main store. The event's name is
 // journals.HandledName, which the projections of every release skip.
+//
+// Troupe 0.11 ignores the tags, and drops them if it adds or removes a hold. Deletions then wait
+// regardless of their tags, until a node that declares the projection starts and records it again.
 package holds

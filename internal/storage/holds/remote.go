@@ -34,6 +34,7 @@ type remoteHold struct {
 	remove    func() // removes the reader from the gate
 
 	mu       sync.Mutex
+	tag      string  // the tag in the record, as of the last read
 	latest   *search // nil before the first search
 	previous error   // err of the search before latest
 	// unknownSince is the time since which the projection's nodes have denied the hold in every search;
@@ -51,6 +52,18 @@ type search struct {
 	// hold has ended.
 	err    error
 	failed bool // the declarer has since failed to confirm an event; guarded by remoteHold.mu
+}
+
+func (h *remoteHold) setTag(tag string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tag = tag
+}
+
+func (h *remoteHold) currentTag() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.tag
 }
 
 // await returns nil once the projection has handled the events of id up to seq, or the hold has ended.
@@ -118,7 +131,7 @@ func (h *remoteHold) search() (declarer membership.Node, err error) {
 	if err != nil {
 		return declarer, err
 	}
-	i := indexOf(all, h.key)
+	i := indexOf(all, record{HoldKey: h.key})
 	if i < 0 { // another node has ended the hold
 		d.forget(h)
 		return declarer, nil
@@ -178,7 +191,7 @@ func checkRemoved(roles []string, members []membership.Member, answers []answer)
 func (h *remoteHold) end() error {
 	d := h.directory
 	err := h.store.change(d.life, func(all []record) []record {
-		return slices.DeleteFunc(all, func(r record) bool { return r.HoldKey == h.key })
+		return slices.DeleteFunc(all, func(r record) bool { return r.HoldKey == h.key && !r.mayMiss })
 	})
 	if err != nil {
 		return err

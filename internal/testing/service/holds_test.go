@@ -153,6 +153,7 @@ func TestAHostWaitsForAProjectionThatOnlyOtherNodesDeclare(t *testing.T) {
 		hostLacksStore    bool
 	}{
 		"its target is down":                 {declare: withProjection(troupe.ProjectionConfig{})},
+		"it selects by tag":                  {declare: withProjection(selecting("changes", false)), stops: true},
 		"its node is down":                   {declare: withProjection(troupe.ProjectionConfig{}), stops: true},
 		"it reads a second journal":          {declare: withProjection(troupe.ProjectionConfig{}), ownJournal: true, stops: true},
 		"the host has no main store":         {declare: withProjection(troupe.ProjectionConfig{}), ownJournal: true, hostLacksStore: true},

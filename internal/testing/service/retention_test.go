@@ -27,8 +27,15 @@ func (c Closing) Decide(s Account, command Command) persistence.Effect[Account, 
 	if command.(Change).By == 0 {
 		return persistence.Reply(c.Delete(), command, Account{})
 	}
-	return c.Accounts.Decide(s, command).Tag("changes")
+	effect := c.Accounts.Decide(s, command).Tag("changes")
+	if command.(Change).By == largeChange {
+		return effect.Tag("large")
+	}
+	return effect
 }
+
+// largeChange is the amount of a change that has the tag "large".
+const largeChange = 777
 
 // archive is a service whose projection must see every change of its accounts.
 type archive struct {
