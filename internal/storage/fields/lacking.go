@@ -49,7 +49,11 @@ const inMapKey = separator + "(key)"
 
 // listable reports whether f has a path of its own. The fields of an embedded struct are members of the
 // enclosing struct too, so moving a field into such a struct doesn't make it new.
-func (f *field) listable() bool { return !f.embedded || f.kind != structure }
+func (f *field) listable() bool { return !f.byOption && (!f.embedded || f.kind != structure) }
+
+// isListed reports whether a [Listing] has a path for f. It lists a struct with the JSON option embed as if
+// the struct had a name. Stored snapshots do so, and would all seem to lack fields under other paths.
+func (f *field) isListed() bool { return (f.listable() || f.byOption) && !f.viaOption }
 
 // typeListing describes all fields of a registered type.
 type typeListing struct {
@@ -69,7 +73,7 @@ func listType(l *layout, prefix string) (result typeListing) {
 		}
 		hasInterfaces := structsIn(l, path, around, func(l *layout, path string) {
 			for _, f := range l.members {
-				if f.listable() {
+				if f.isListed() {
 					checksums.WriteString(checksumOf(path + separator + f.name))
 					visit(f.layout, path+separator+f.name, append(around, l))
 				}
@@ -179,8 +183,11 @@ func unlistedField(l *layout, path string, around []*layout, checksums map[strin
 		}
 	}
 	for _, f := range l.members {
+		if f.byOption && checksums[checksumOf(path+separator+f.name)] {
+			storedAs[f] = f.name
+		}
 		switch name, listed := storedAs[f]; {
-		case !f.listable() || !listed && f.startsZero:
+		case !f.isListed() || !listed && f.startsZero:
 		case !listed:
 			return path + separator + f.name
 		default:

@@ -1,10 +1,12 @@
 package fields
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/binary"
 	"reflect"
 	"slices"
+	"strings"
 
 	library "github.com/vmihailenco/msgpack/v5"
 
@@ -31,6 +33,17 @@ func (msgpack) tag() string { return "msgpack" }
 func (msgpack) decodesItself(pointer reflect.Type) bool {
 	return hasMethod(pointer, reflect.TypeFor[codec.Decoder](), reflect.TypeFor[library.CustomDecoder](), reflect.TypeFor[library.Unmarshaler](),
 		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+func (msgpack) declare(sf reflect.StructField) declaration {
+	tag := strings.Split(sf.Tag.Get("msgpack"), ",")
+	d := declaration{names: []string{cmp.Or(tag[0], sf.Name)}, ignored: tag[0] == "-"}
+	for _, option := range tag[1:] {
+		if alias, ok := strings.CutPrefix(option, "alias:"); ok {
+			d.names = append(d.names, alias)
+		}
+	}
+	return d
 }
 
 // parseHeader parses the header of the msgpack value at the start of b. It returns the header's

@@ -9,6 +9,8 @@ type syntax interface {
 	// tag returns the struct tag key that sets field names in this format: "json" or "msgpack".
 	tag() string
 	decodesItself(pointer reflect.Type) bool
+	// declare returns what the tag of a struct's field means in this format.
+	declare(sf reflect.StructField) declaration
 	// open returns the kind of value, and the bytes of its items. The kind is list, mapping (the
 	// items alternate between keys and values), or opaque (there are no items).
 	open(value []byte) (k kind, items []byte)
@@ -40,6 +42,15 @@ type syntax interface {
 	isOld(key []byte) bool
 	// plainKey returns a key without the white space and the escapes that the codec wouldn't write.
 	plainKey(key []byte) []byte
+}
+
+// declaration holds what a field's tag specifies for one format.
+type declaration struct {
+	names      []string // the field's stored name, and then its aliases
+	ignored    bool     // whether the tag leaves the field out
+	caseStrict bool     // see field.caseStrict
+	byOption   bool     // see field.byOption
+	collects   bool     // whether the field holds the members that match no other field
 }
 
 // split returns the items of a value if the value is of kind k.

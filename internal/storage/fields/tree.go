@@ -124,11 +124,9 @@ func (p parser) parseStruct(n *node) {
 		at            int
 	}
 	parts := slices.Repeat([]part{{at: -1}}, len(members))
-	items, _ := split(syn, mapping, n.value)
-	for i := 0; i+1 < len(items); i += 2 {
-		if _, f := syn.field(n.layout, items[i]); f != nil && f.kind != removed {
-			parts[f.index].value, parts[f.index].at = items[i+1], i+1
-		}
+	var collected map[string][]byte // the stored entries of an embedded map, by their keys
+	if n.layout.collected != nil {
+		collected = map[string][]byte{}
 	}
 	stored, _ := split(syn, mapping, n.stored)
 	for i := 0; i+1 < len(stored); i += 2 {
@@ -136,8 +134,22 @@ func (p parser) parseStruct(n *node) {
 		switch name, f := syn.field(n.layout, key); {
 		case f == nil && !syn.isNil(value):
 			n.unknown = append(n.unknown, unknownField{key, value, Path(n.path + separator + string(name))})
-		case f != nil && f.kind != removed:
+		case f == nil || f.kind == removed:
+		case f == n.layout.collected:
+			collected[string(name)] = value
+		default:
 			parts[f.index].stored = value
+		}
+	}
+	items, _ := split(syn, mapping, n.value)
+	for i := 0; i+1 < len(items); i += 2 {
+		switch name, f := syn.field(n.layout, items[i]); {
+		case f == nil || f.kind == removed:
+		case f == n.layout.collected:
+			slot := string(name)
+			p.addChild(n, node{layout: f.layout, value: items[i+1], stored: collected[slot], path: n.path + separator + slot, slot: slot, at: i + 1}, nil)
+		default:
+			parts[f.index].value, parts[f.index].at = items[i+1], i+1
 		}
 	}
 	for i, f := range members {
