@@ -26,10 +26,14 @@ type body struct {
 func newBody(fields []field, schemas *schemas) *body {
 	members := make([]reflect.StructField, len(fields))
 	for i, f := range fields {
-		_, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		// Of the other options, only case:strict affects decoding, and the checker has enforced it.
+		tag := f.jsonName + ","
+		if f.json.String {
+			tag += "string"
+		}
 		members[i] = reflect.StructField{
 			Name: fmt.Sprint("Field", i), // embedded structs may repeat a Go name
-			Type: f.Type, Tag: reflect.StructTag(fmt.Sprintf("json:%q", f.jsonName+","+options)),
+			Type: f.Type, Tag: reflect.StructTag(fmt.Sprintf("json:%q", tag)),
 		}
 	}
 	return &body{fields: fields, typ: reflect.StructOf(members), schema: schemas.object(fields, ""), schemas: schemas}

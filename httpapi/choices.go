@@ -5,6 +5,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/validation"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // A huma.SchemaProvider may combine schemas with oneOf, anyOf, allOf and not. The checker tries each
@@ -23,7 +25,7 @@ type choice struct {
 
 // checkChoices checks the value that begins at start, and that the scanner has just passed.
 func (c *checker) checkChoices(schema *huma.Schema, start int) {
-	if !c.inTrial || c.pos-start <= len("{}") || c.data[start] != '{' && c.data[start] != '[' {
+	if !c.inTrial || c.Pos-start <= len("{}") || c.Data[start] != '{' && c.Data[start] != '[' {
 		if mistake := c.tryChoices(schema, start); mistake != "" {
 			c.fail("%s", mistake)
 		}
@@ -45,16 +47,16 @@ func (c *checker) checkChoices(schema *huma.Schema, start int) {
 // tryChoices returns what is wrong with the value at start, or "".
 func (c *checker) tryChoices(schema *huma.Schema, start int) (mistake string) {
 	matches := func(alternatives ...*huma.Schema) (count int) {
-		end, wasInTrial := c.pos, c.inTrial
+		end, wasInTrial := c.Pos, c.inTrial
 		for _, alternative := range alternatives {
-			c.pos, c.inTrial = start, true
+			c.Pos, c.inTrial = start, true
 			c.check(alternative)
 			if !c.stopped {
 				count++
 			}
 			c.stopped = false
 		}
-		c.pos, c.inTrial = end, wasInTrial
+		c.Pos, c.inTrial = end, wasInTrial
 		return count
 	}
 	oneOf := schema.OneOf
@@ -76,17 +78,17 @@ func (c *checker) tryChoices(schema *huma.Schema, start int) (mistake string) {
 
 // discriminate returns the alternatives of oneOf that the discriminator leaves for the value at start.
 func (c *checker) discriminate(schema *huma.Schema, start int) (alternatives []*huma.Schema) {
-	object := scanner{c.data, start + 1}
-	if c.pos == start || c.data[start] != '{' {
+	object := jsonrules.Scanner{Data: c.Data, Pos: start + 1}
+	if c.Pos == start || c.Data[start] != '{' {
 		return schema.OneOf
 	}
-	for object.hasMore() {
-		name, value := unquote(object.skip()), object.skip()
+	for object.HasMore() {
+		name, value := jsonrules.Unquote(object.Skip()), object.Skip()
 		if string(name) != schema.Discriminator.PropertyName {
 			continue
 		}
 		alternatives = schema.OneOf
-		if mapped := c.schemas.SchemaFromRef(schema.Discriminator.Mapping[string(unquote(value))]); mapped != nil {
+		if mapped := c.schemas.SchemaFromRef(schema.Discriminator.Mapping[string(jsonrules.Unquote(value))]); mapped != nil {
 			alternatives = []*huma.Schema{mapped}
 		}
 	}

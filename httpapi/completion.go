@@ -25,8 +25,8 @@ func (c *checker) rewrite(start int, replacement ...[]byte) {
 	for _, part := range replacement {
 		c.inserted += len(part)
 		if c.inserted <= c.insertedMax {
-			c.completed = append(append(c.completed, c.data[c.copied:start]...), part...)
-			c.copied, start = c.pos, c.pos
+			c.completed = append(append(c.completed, c.Data[c.copied:start]...), part...)
+			c.copied, start = c.Pos, c.Pos
 		}
 	}
 }
@@ -42,9 +42,9 @@ func (c *checker) insertDefaults(schema *huma.Schema, present []member, empty bo
 			continue
 		}
 		if !empty {
-			c.rewrite(c.pos, []byte(","))
+			c.rewrite(c.Pos, []byte(","))
 		}
-		c.rewrite(c.pos, appendQuoted(make([]byte, 0, 64), name), []byte(":"), c.literal(&property.Default))
+		c.rewrite(c.Pos, appendQuoted(make([]byte, 0, 64), name), []byte(":"), c.literal(&property.Default))
 		empty = false
 	}
 }

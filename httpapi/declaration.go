@@ -28,7 +28,7 @@ func newRoute(s *service, text string, t target, options []Option) (_ *route, er
 	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {
 		return nil, err
 	}
-	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey(), rt.checkEncoding(), rt.reviewFormats())
+	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey(), rt.checkEncoding(), rt.reviewFormats(), rt.checkResponse())
 }
 
 // parameters returns all parameters of the route, including the header Idempotency-Key.

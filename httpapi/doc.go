@@ -18,7 +18,9 @@
 //
 // These formats of a string are checked, with the following known differences from JSON Schema:
 //
-//   - date, ipv4, json-pointer, relative-json-pointer and uuid have none.
+//   - date, ipv4, json-pointer and relative-json-pointer have none.
+//   - uuid accepts a UUID without hyphens, in braces or as a URN, except in a path, where it may be
+//     part of an entity's id. The field receives the client's spelling.
 //   - date-time and time refuse leap seconds and a lower-case t or z, and accept 1:00:00,5+24:00. A
 //     time needs no offset.
 //   - email and idn-email refuse "a b"@c.d. Both accept non-ASCII addresses, and domains such as
@@ -63,8 +65,9 @@ package httpapi
 // completely before anything is sent.
 //
 // The library huma generates the schemas, checks strings and numbers, and encodes the document.
-// schema.go corrects the schemas where they would differ from encoding/json. Routes are plain
-// http.Handlers instead of huma operations, because an operation needs its input as a compile-time
+// schema.go corrects the schemas where they would differ from encoding/json, whose rules it takes from
+// package jsonrules. Routes are plain http.Handlers
+// instead of huma operations, because an operation needs its input as a compile-time
 // type, whereas the fields that a client may set differ from route to route.
 //
 // An entity's id has one spelling (entityid.go and spelling.go). A request with an idempotency key

@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // fingerprint is a hash of a value as the route's target receives it, so it doesn't depend on the
@@ -69,7 +71,7 @@ func (c *checker) ofLiteral(schema *huma.Schema, value *any) fingerprint {
 			c.literalPrints = map[literalIn]fingerprint{}
 		}
 		c.literalPrints[key] = 0 // ends the recursion, since checking an enum's value consults the enum
-		inner := checker{scanner: scanner{data: c.literal(value)}, schemas: c.schemas, comparing: true, literalPrints: c.literalPrints}
+		inner := checker{Scanner: jsonrules.Scanner{Data: c.literal(value)}, schemas: c.schemas, comparing: true, literalPrints: c.literalPrints}
 		hash = inner.check(schema)
 		c.literalPrints[key] = hash
 	}

@@ -24,7 +24,7 @@ func (reference) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeString, AnyOf: []*huma.Schema{{Format: "uuid"}, {MaxLength: new(5)}}}
 }
 
-func TestAUUIDMustHaveItsHyphens(t *testing.T) {
+func TestOnlyAUUIDInAPathMustHaveItsHyphens(t *testing.T) {
 	type line struct {
 		ID *string `format:"uuid"`
 	}
@@ -35,13 +35,20 @@ func TestAUUIDMustHaveItsHyphens(t *testing.T) {
 		Reference reference
 		Query     string `format:"uuid" query:"id"`
 	}]
-	node := serve(t, httpapi.Config{}, declare)
+	node := serve(t, httpapi.Config{}, func(api *httpapi.API) {
+		declare(api)
+		httpapi.Func(api, "POST /x/{id}", echo[struct {
+			ID string `format:"uuid" path:"id"`
+		}])
+	})
 	for text, status := range map[string]int{
 		someUUID: 200, strings.ToUpper(someUUID): 200, strings.ReplaceAll(someUUID, "-", ""): 422, "{" + someUUID + "}": 422, "urn:uuid:" + someUUID: 422,
 	} {
+		require.Equal(t, status, node.Request("POST", "/x/"+text, "").Status, text)
 		for _, request := range [][2]string{{"", `{"ID":"@"}`}, {"", `{"IDs":["@"]}`}, {"", `{"Lines":{"a":{"ID":"@"}}}`}, {"", `{"Reference":"@"}`}, {"?id=@", ""}} {
 			target, body := "/x"+strings.ReplaceAll(request[0], "@", text), strings.ReplaceAll(request[1], "@", text)
-			require.Equal(t, status, node.Request("POST", target, body).Status, target+body)
+			require.Equal(t, 200, node.Request("POST", target, body).Status, target+body)
+			require.Equal(t, 422, node.Request("POST", strings.Replace(target, text, "no-uuid", 1), strings.Replace(body, text, "no-uuid", 1)).Status)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/troupe-go/troupe/httpapi/internal/routebridge"
@@ -72,7 +73,7 @@ func (rt *route) render(r *http.Request, state liveState) (_ *frame, err error) 
 	if err != nil {
 		return nil, err
 	}
-	data, err := rt.encode(r, value)
+	data, err := rt.encode(r, reflect.TypeOf(state.value), value)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // input builds a command, or a function's argument, from a request.
@@ -50,6 +52,7 @@ func newInput(t reflect.Type, p pattern, setters []setter, schemas *schemas) (*i
 		place, name := parameterTag(f)
 		if place == "" {
 			in.unbound = append(in.unbound, f)
+			checkOptions(f)
 			if f.jsonName == "" {
 				continue
 			}
@@ -75,10 +78,18 @@ func (in *input) checkStruct(base reflect.Type) error {
 	}
 	if decodesItself(base) {
 		return fmt.Errorf("%v decodes itself, so the route can't control which fields a client sets: "+
-			"move UnmarshalJSON or UnmarshalText to the type of a named field", base)
+			"move UnmarshalJSON, UnmarshalJSONFrom or UnmarshalText to the type of a named field", base)
 	}
-	for _, f := range reflect.VisibleFields(base) {
-		if !f.Anonymous || f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct || f.Type.Elem() == base {
+	// Set can name the fields that Go promotes, and a client those that encoding/json does.
+	embedded := slices.DeleteFunc(reflect.VisibleFields(base), func(f reflect.StructField) bool { return !f.Anonymous })
+	for _, f := range jsonrules.Fields(base) {
+		if f.Role == jsonrules.Embedded {
+			embedded = append(embedded, f.StructField)
+		}
+	}
+	slices.SortFunc(embedded, func(a, b reflect.StructField) int { return slices.Compare(a.Index, b.Index) }) // outer ones first
+	for _, f := range slices.CompactFunc(embedded, func(a, b reflect.StructField) bool { return slices.Equal(a.Index, b.Index) }) {
+		if f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct || f.Type.Elem() == base {
 			continue
 		}
 		if !f.IsExported() {

@@ -12,8 +12,8 @@ import (
 
 // checkNumber checks the next value, which is a number.
 func (c *checker) checkNumber(schema *huma.Schema) fingerprint {
-	start := c.pos
-	number := c.skip()
+	start := c.Pos
+	number := c.Skip()
 	if !isOrdinary(number, schema) && !c.checkUnusualNumber(schema, start) {
 		return 0
 	}
@@ -60,7 +60,7 @@ const integerDigitsMax = 60
 // type. A schema counts numbers such as 5.0 and 1e3 as integers, and some clients send them, so it
 // rewrites them in the form that encoding/json requires.
 func (c *checker) checkUnusualNumber(schema *huma.Schema, start int) bool {
-	number, t := c.data[start:c.pos], c.schemas.goTypes[schema]
+	number, t := c.Data[start:c.Pos], c.schemas.goTypes[schema]
 	if t.big && !c.checkBig(number) {
 		return false
 	}

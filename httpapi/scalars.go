@@ -11,7 +11,7 @@ import (
 // checkKeyword checks the next value, which is true, false or null.
 func (c *checker) checkKeyword(schema *huma.Schema) (hash fingerprint) {
 	var value any
-	switch c.skip()[0] {
+	switch c.Skip()[0] {
 	case 't':
 		value, hash = true, ofTrue
 	case 'f':

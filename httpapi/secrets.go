@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // explainTypesError returns the text that a client receives for err, the error of an UnmarshalText
@@ -71,17 +73,13 @@ const revealingLength = 8
 func reveals(message string, value []byte) bool {
 	said, quotations := appendWords(nil, []byte(message)), quotation.FindAll([]byte(message), -1)
 	var words []byte
-	for s := (scanner{data: value}); s.peek() != 0; {
-		if bytes.IndexByte([]byte("{}[]"), s.peek()) >= 0 {
-			s.pos++
-			continue
-		}
-		text := s.skip()
-		if bytes.HasPrefix(bytes.TrimSpace(value[s.pos:]), []byte(":")) {
-			continue // the name of a member
+	for s := (jsonrules.Scanner{Data: value}); s.Peek() != 0; {
+		text := s.Token()
+		if bytes.ContainsAny(text[:1], "{}[]") || bytes.HasPrefix(bytes.TrimSpace(value[s.Pos:]), []byte(":")) {
+			continue // a bracket, or the name of a member
 		}
 		if text[0] == '"' {
-			text = unquote(text)
+			text = jsonrules.Unquote(text)
 		}
 		for _, quoted := range quotations {
 			if bytes.Contains(text, quoted[1:len(quoted)-1]) {

@@ -66,7 +66,8 @@ func Func[In, Out any](api *API, pattern string, handle func(ctx context.Context
 // or is deleted, unless the route has the option [ShowInitial].
 //
 // If the state has the method Inspect() any, the route uses that method's result in place of the
-// state, so it never shows what is hidden from operators. Use [SharedView] or [View] to show less.
+// state, and applies the Inspect methods within that result too. So it never shows what is hidden from
+// operators. Use [SharedView] or [View] to decide yourself what clients see.
 func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], options ...Option) {
 	api.declare(pattern, target{
 		kind: stateTarget, output: reflect.TypeFor[S](), missing: reader == troupe.Reader[S, E]{},

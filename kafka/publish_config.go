@@ -29,7 +29,8 @@ type PublisherConfig struct {
 	// Encode returns a new Kafka record for an event, or nil to leave the event out. The publisher
 	// adds its own headers. If the record's Topic is empty, PublisherConfig.Topic is used; if its
 	// Key is nil, the persistence id is used. Events keep their order only if they have the same
-	// topic and key. Default: the value is the event as JSON.
+	// topic and key. Default: the value is the event as JSON, and an event whose JSON would lack
+	// data, such as a struct with only unexported fields, is an error.
 	Encode func(e projection.Event) (*kgo.Record, error)
 	// DeadLetterTopic is the topic for the events that the projection skips; see
 	// [Publisher.DeadLetter]. Default: none.

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"context"
 	"crypto/tls"
+	"math/big"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -101,4 +102,25 @@ func TestThePublisherEndsWithItsSystem(t *testing.T) {
 	require.ErrorContains(t, p.DeadLetter(t.Context(), projection.Skipped{}), "set DeadLetterTopic")
 	require.NoError(t, sys.Stop(t.Context()))
 	require.ErrorIs(t, p.Handle(t.Context(), notedEvents("a", 2, 2)), actor.ErrStopped)
+}
+
+func TestTheDefaultEncodingRefusesAnEventThatItWouldChange(t *testing.T) {
+	t.Parallel()
+	type money struct{ cents int }
+	b := kafkatest.Fake(t)
+	topic := b.Topic(1)
+	p, err := kafka.NewPublisher(testkit.New(t), publisherConfig(b, topic))
+	require.NoError(t, err)
+	publish := func(value any) error {
+		events := notedEvents("a", 1, 1)
+		events[0].Value = value
+		return p.Handle(t.Context(), events)
+	}
+	require.ErrorContains(t, publish(struct{ Amount money }{money{5}}), "money would be {}")
+	require.ErrorContains(t, publish(Noted{"M\xfcller"}), "not UTF-8")
+	// The method of a big.Int has a pointer receiver.
+	require.NoError(t, publish(struct{ Amount big.Int }{*big.NewInt(5)}))
+	records := b.Read(topic)
+	require.Len(t, records, 1)
+	require.Equal(t, `{"Amount":5}`, string(records[0].Value))
 }

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"reflect"
 	"strconv"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/ops/inspection"
@@ -106,10 +106,7 @@ func encodeState(v any) (text json.RawMessage, err error) {
 		text, _ = render(v, maxState)
 		return text, nil
 	}
-	if v != nil { // without a pointer, encoding/json would skip a MarshalJSON that has a pointer receiver
-		v = inspection.Addressable(reflect.ValueOf(v)).Addr().Interface()
-	}
-	text, err = json.Marshal(v)
+	text, err = json.Marshal(jsonrules.PointerTo(v)) // otherwise a MarshalJSON with a pointer receiver would be skipped
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("as JSON: %w", err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/ops/inspection"
 )
@@ -28,7 +29,7 @@ const (
 // Each part of v that has an Inspect method is replaced by that method's result. Applying the method
 // of v itself is left to the caller; see [inspection.ApplyAll].
 func render(v any, limit int) (text json.RawMessage, notes []string) {
-	r := renderer{limit: limit, open: map[reference]bool{}, layouts: map[reflect.Type]inspection.Layout{}}
+	r := renderer{limit: limit, open: map[reference]bool{}}
 	r.result(v, 0)
 	return r.out, r.notes
 }
@@ -39,7 +40,6 @@ type renderer struct {
 	notes []string
 	// Pointers, maps and slices that enclose the value being rendered, for detecting cycles.
 	open    map[reference]bool
-	layouts map[reflect.Type]inspection.Layout
 	results []any // results of Inspect methods that enclose the value being rendered
 }
 
@@ -86,7 +86,7 @@ func (r *renderer) value(v reflect.Value, depth int) { r.contents(v, depth, fals
 // its parts.
 func (r *renderer) contents(v reflect.Value, depth int, inspected bool) {
 	switch {
-	case !v.IsValid() || inspection.IsNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
+	case !v.IsValid() || jsonrules.IsNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
 		r.out = append(r.out, "null"...)
 	case depth > maxRenderDepth:
 		r.substitute("more than %d levels", maxRenderDepth)
@@ -94,12 +94,12 @@ func (r *renderer) contents(v reflect.Value, depth int, inspected bool) {
 		r.contents(v.Elem(), depth, inspected)
 	case !inspected && inspection.HasMethod(v.Type()):
 		r.inspect(v, depth)
-	case inspection.EncodesItself(v.Type()):
-		r.leaf(inspection.Addressable(v))
-	case inspection.IsNil(v):
+	case encodesItself(v.Type()):
+		r.leaf(jsonrules.Addressable(v))
+	case jsonrules.IsNil(v):
 		r.out = append(r.out, "null"...)
 	case v.Kind() == reflect.Struct:
-		r.object(inspection.Addressable(v), depth)
+		r.object(jsonrules.Addressable(v), depth)
 	case v.Kind() == reflect.Array:
 		r.list(v, depth)
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && isPlain(v.Type().Elem()):
@@ -121,8 +121,7 @@ func (r *renderer) inspect(v reflect.Value, depth int) {
 	switch {
 	case err != nil:
 		r.substitute("%v", err)
-	// A method may wrap a cleaned copy of its receiver, and would wrap that copy again and again.
-	case slices.ContainsFunc(r.results, func(outer any) bool { return reflect.DeepEqual(outer, result) }):
+	case inspection.IsRepeated(r.results, result):
 		r.contents(v, depth, true)
 	default:
 		r.result(result, depth)
@@ -139,7 +138,7 @@ func (r *renderer) result(v any, depth int) {
 // leaf writes a value that the renderer doesn't descend into, such as a scalar, a byte slice or a
 // value with its own marshaler.
 func (r *renderer) leaf(v reflect.Value) {
-	plain := !inspection.EncodesItself(v.Type())
+	plain := !encodesItself(v.Type())
 	if plain && v.Kind() == reflect.String && v.Len() > r.spareCapacity() {
 		r.text(clip(v.String(), max(0, r.spareCapacity())/6)) // an escape takes up to six bytes
 		r.noteCut()
@@ -169,7 +168,7 @@ func marshal(v reflect.Value) (text []byte, err error) {
 	if v.CanAddr() {
 		v = v.Addr()
 	}
-	return json.Marshal(v.Interface())
+	return inspection.Marshal(v.Interface()) // MarshalJSONTo may leave parts with an Inspect method to the encoder
 }
 
 func (r *renderer) noteCut() { r.note("the value is cut off after about %d bytes", r.limit) }
@@ -243,7 +242,7 @@ func (r *renderer) members(all []member, unlisted, depth int) {
 		r.out = append(r.out, ':')
 		start := len(r.out)
 		r.value(m.value, depth+1)
-		if m.quoted && !inspection.IsNil(m.value) {
+		if m.quoted && !jsonrules.IsNil(m.value) {
 			inner := string(r.out[start:])
 			r.out = r.out[:start]
 			r.text(inner)
@@ -274,7 +273,10 @@ func (r *renderer) key(k reflect.Value, depth int) string {
 	if k.Kind() == reflect.String && isPlain(k.Type()) {
 		return clip(k.String(), maxNote)
 	}
-	inner := renderer{limit: maxNote, open: r.open, layouts: r.layouts, notes: r.notes, results: r.results}
+	if key := reflect.Indirect(k); key.IsValid() && !inspection.HasMethod(key.Type()) && jsonrules.MethodsOf(key.Type()).Has(jsonrules.TextWriters) {
+		k = reflect.ValueOf(textKey{jsonrules.PointerTo(key.Interface())})
+	}
+	inner := renderer{limit: maxNote, open: r.open, notes: r.notes, results: r.results}
 	inner.value(k, depth+1)
 	r.notes = inner.notes
 	name := string(inner.out)
@@ -284,23 +286,38 @@ func (r *renderer) key(k reflect.Value, depth int) string {
 	return name
 }
 
+// textKey encodes a map key with its method for text. encoding/json never calls the other marshalers of
+// a key, and they may show more.
+type textKey struct{ pointer any }
+
+func (k textKey) MarshalText() ([]byte, error) { return jsonrules.Text(k.pointer) }
+
+func encodesItself(t reflect.Type) bool { return jsonrules.MethodsOf(t).Has(jsonrules.Writers) }
+
 // isPlain reports whether values of t are shown as they are, without a method of their own.
-func isPlain(t reflect.Type) bool { return !inspection.EncodesItself(t) && !inspection.HasMethod(t) }
+func isPlain(t reflect.Type) bool { return !encodesItself(t) && !inspection.HasMethod(t) }
+
+// isShownWhole reports whether the field f is an embedded struct that appears under its own name, because
+// showing its fields would bypass a method that may hide them.
+func isShownWhole(f *jsonrules.Field) bool {
+	return f.Role == jsonrules.Embedded && (inspection.HasMethod(f.Type) || !f.Anonymous && encodesItself(jsonrules.Indirect(f.Type)))
+}
 
 func (r *renderer) object(v reflect.Value, depth int) {
-	l, ok := r.layouts[v.Type()]
-	if !ok {
-		l = inspection.LayoutOf(v.Type())
-		r.layouts[v.Type()] = l
-	}
-	if len(l.Unexported) > 0 {
-		r.note("the unexported fields of %v aren't shown (%s): export them, or give the type MarshalJSON", v.Type(), strings.Join(l.Unexported, ", "))
-	}
 	var all []member
-	for _, f := range l.Fields {
-		if value, err := v.FieldByIndexErr(f.Index); err == nil && !f.Omits(value) { // an embedded pointer may be nil
-			all = append(all, member{f.Name, value, f.Quoted})
+	var unexported []string
+	for _, f := range jsonrules.Fields(v.Type()) {
+		switch value, err := v.FieldByIndexErr(f.Index); {
+		case f.IsWithin(isShownWhole) || f.Name == "_":
+		case f.Role == jsonrules.Unexported:
+			unexported = append(unexported, f.Name)
+		case err != nil: // an embedded pointer is nil
+		case isShownWhole(f) || f.HasValue() && !f.Omits(value):
+			all = append(all, member{cmp.Or(f.JSONName, f.Name), value, f.IsQuoted() && !inspection.HasMethod(f.Type)})
 		}
+	}
+	if len(unexported) > 0 {
+		r.note("the unexported fields of %v aren't shown (%s): export them, or give the type MarshalJSON", v.Type(), strings.Join(unexported, ", "))
 	}
 	r.members(all, 0, depth)
 }

@@ -2,6 +2,7 @@ package management_test
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"math"
 	"math/big"
@@ -115,5 +116,45 @@ func TestRenderingIsBounded(t *testing.T) {
 		require.True(t, json.Valid(got), i)
 		require.Less(t, len(got), 15_000, i)
 		require.NotEmpty(t, notes, i)
+	}
+}
+
+type (
+	// These card numbers hide themselves with the methods that encoding/json calls since Go 1.27.
+	streamedCard struct{ Number string }
+	appendedCard struct{ Number string }
+	// keyCard is written in full as a value, but encoding/json calls only AppendText for a key.
+	keyCard int
+	// inspectedCard is hidden by Inspect, and undecidedWallet leaves it to the encoder.
+	inspectedCard   struct{ Number string }
+	undecidedWallet struct{ Card inspectedCard }
+)
+
+func (*streamedCard) MarshalJSONTo(e *jsontext.Encoder) error {
+	return e.WriteToken(jsontext.String("***"))
+}
+func (appendedCard) AppendText(b []byte) ([]byte, error)      { return append(b, "***"...), nil }
+func (keyCard) AppendText(b []byte) ([]byte, error)           { return append(b, "***"...), nil }
+func (keyCard) MarshalJSON() ([]byte, error)                  { return []byte(`"4711"`), nil }
+func (inspectedCard) Inspect() any                            { return "***" }
+func (undecidedWallet) MarshalJSONTo(*jsontext.Encoder) error { return errors.ErrUnsupported }
+
+func TestRenderingHidesWhatTheRulesOfGo127Hide(t *testing.T) {
+	type payment struct{ Number, Bank string }
+	for want, v := range map[string]any{
+		`["***","***","***"]`: []any{streamedCard{"4711"}, &streamedCard{"4711"}, appendedCard{"4711"}},
+		`{"***":true}`:        map[keyCard]bool{4711: true},
+		`[{"Card":"***"}]`:    []undecidedWallet{{inspectedCard{"4711"}}},
+		`{"Number":"***","Bank":"north"}`: struct {
+			Number  string
+			Payment payment `json:",embed"`
+		}{"***", payment{"4711", "north"}},
+		`{"A":"***","B":"***"}`: struct {
+			A streamedCard  `json:",embed"`
+			B inspectedCard `json:",embed"`
+		}{streamedCard{"4711"}, inspectedCard{"4711"}},
+	} {
+		got, _ := management.Render(v, 1000)
+		require.Equal(t, want, string(got))
 	}
 }

@@ -39,9 +39,9 @@ func TestMarshalRefusesAStructWhoseDataWouldBeMissing(t *testing.T) {
 			ID     int
 			Amount amount `json:",embed"`
 		}{}, true},
-		"a field beside an ignored one": {struct {
-			cents int
-			Text  string `json:"-"`
+		"a field beside an ignored lock": {&struct {
+			sync.Mutex `json:"-"`
+			cents      int
 		}{}, true},
 	} {
 		_, err := jsonrules.Marshal(c.value)
@@ -54,7 +54,7 @@ func TestMarshalWritesValuesThatAreEmptyOnPurpose(t *testing.T) {
 	type note struct {
 		sync.Mutex
 		Text  string `json:"-"`
-		cache []byte `json:"-"`
+		cache []byte
 	}
 	for want, value := range map[string]any{
 		`null`:                        nil,

@@ -50,7 +50,9 @@ func Blank(p Place) Step {
 		return Descend
 	}
 	fields := Fields(p.Type)
-	if slices.ContainsFunc(fields, (*Field).HasValue) || !slices.ContainsFunc(fields, isLost) {
+	// The tag "-" shows that the struct's author has considered its JSON.
+	isDeclared := func(f *Field) bool { return f.HasValue() || f.Role == Ignored && holdsData(f.Type) }
+	if slices.ContainsFunc(fields, isDeclared) || !slices.ContainsFunc(fields, isLost) {
 		return Descend
 	}
 	return Found

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
@@ -31,7 +32,7 @@ func Apply(v any) (shown any, err error) {
 	if i, ok := v.(actor.Inspector); ok {
 		return i.Inspect(), nil
 	}
-	return Addressable(reflect.ValueOf(v)).Addr().Interface().(actor.Inspector).Inspect(), nil
+	return jsonrules.PointerTo(v).(actor.Inspector).Inspect(), nil
 }
 
 // ApplyAll is like [Apply], but continues while the result is of another type with an Inspect method.
@@ -51,4 +52,11 @@ func ApplyAll(v any) (shown any, err error) {
 		}
 	}
 	return v, nil
+}
+
+// IsRepeated reports whether result, which the Inspect method of a value has returned, equals one of the
+// results that enclose that value. The method then wraps a cleaned copy of its receiver, and would wrap
+// that copy again and again, so the caller must show the value itself.
+func IsRepeated(enclosing []any, result any) bool {
+	return slices.ContainsFunc(enclosing, func(outer any) bool { return reflect.DeepEqual(outer, result) })
 }

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 )
 
 // Sink is a slog.Handler without WithAttrs and WithGroup. Each record that it receives already
@@ -151,10 +154,12 @@ func add(line *zerolog.Event, attr slog.Attr) {
 // which recovers if a method panics on a nil pointer.
 func addAny(line *zerolog.Event, key string, value any) {
 	switch value.(type) {
-	case json.Marshaler:
 	case error, fmt.Stringer:
-		line.Str(key, fmt.Sprint(value))
-		return
+		t := reflect.TypeOf(value)
+		if at := (jsonrules.Place{Type: jsonrules.Indirect(t), Addressable: t.Kind() == reflect.Pointer}); !at.Writers().Has(jsonrules.JSONWriters) {
+			line.Str(key, fmt.Sprint(value))
+			return
+		}
 	}
 	if encoded, err := json.Marshal(value); err == nil {
 		line.RawJSON(key, encoded)

@@ -63,7 +63,7 @@ var errUnconvertible = errors.New("this release can't convert the stored value t
 func (k Redactor) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool, err error) {
 	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != journals.HandledName && !journals.IsSystemEvent(e.Name, nil)
 	// If the state has interfaces, only the converted value tells whether there is an Inspect method.
-	if isState && (k.Hides() || inspection.HasInterface(k.State)) {
+	if isState && inspection.MayHide(k.State) {
 		states, err := k.Adapters.Decode(scope, e)
 		converted := err == nil && len(states) == 1 && k.isState(states[0])
 		if converted && (k.Hides() || inspection.InParts(states[0]) != nil || inspection.HasMethod(reflect.TypeOf(states[0]))) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
@@ -16,7 +17,8 @@ var stateConstructors = []string{"persistence.NewState", "troupe.DurableState", 
 // decodingMethods lists the methods with which a type decodes itself. Troupe doesn't look inside
 // such a type.
 var decodingMethods = []string{
-	"DecodeWire", "DecodeMsgpack", "UnmarshalMsgpack", "UnmarshalBinary", "UnmarshalText", "UnmarshalJSON", "ProtoReflect",
+	"DecodeWire", "DecodeMsgpack", "UnmarshalMsgpack", "UnmarshalBinary", "UnmarshalText", "UnmarshalJSON", "UnmarshalJSONFrom",
+	"ProtoReflect",
 }
 
 // checkStateKey reports the structs in a durable state that have no key. Once a later release has
@@ -157,7 +159,7 @@ func keysOf(t types.Type, around []*types.Struct) (keys structKeys) {
 		case !isStored(f, tag):
 		case journals.DeclaresKey(tag) || journals.IsIDField(name, f.Name()):
 			keys.hasData, keys.hasFields = true, true
-		case f.Embedded():
+		case f.Embedded() || jsonrules.ParseTag(tag).Embed:
 			inner := keysOf(f.Type(), append(around, fields))
 			keys.hasData, keys.hasFields = keys.hasData || inner.hasData, keys.hasFields || inner.hasFields
 			keys.hasLocation = keys.hasLocation || inner.hasLocation
@@ -172,5 +174,5 @@ func keysOf(t types.Type, around []*types.Struct) (keys structKeys) {
 // of them a state uses.
 func isStored(f *types.Var, tag reflect.StructTag) bool {
 	name, _, _ := strings.Cut(tag.Get("msgpack"), ",")
-	return (f.Exported() || f.Embedded()) && name != "-" && tag.Get("json") != "-"
+	return (f.Exported() || f.Embedded()) && name != "-" && !jsonrules.ParseTag(tag).Ignored
 }
