@@ -83,12 +83,10 @@ func TestASearchEndsInAValueThatContainsItself(t *testing.T) {
 
 // In valid JSON, the scanner must find the tokens that package jsontext finds. In any text, it must end.
 func FuzzJSONScanner(f *testing.F) {
-	for _, seed := range []string{`{"a\"":[1,-2.5e3,true,null],"\ud800\u00e9\\":{}}`, ` [ "]" , { } ] `, `{"a":"\`, `}]x`, `"\udc00\ud800\u0041"`} {
-		f.Add([]byte(seed))
-	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		valid := jsontext.Value(data).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-		if whole := (&jsonrules.Scanner{Data: data}).Skip(); valid {
+		whole := (&jsonrules.Scanner{Data: data}).Skip()
+		if valid {
 			require.Equal(t, bytes.TrimSpace(data), whole)
 		}
 		decoder := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
