@@ -37,7 +37,7 @@ func (msgpack) decodesItself(pointer reflect.Type) bool {
 
 func (msgpack) declare(sf reflect.StructField) declaration {
 	tag := strings.Split(sf.Tag.Get("msgpack"), ",")
-	d := declaration{names: []string{cmp.Or(tag[0], sf.Name)}, ignored: tag[0] == "-"}
+	d := declaration{names: []string{cmp.Or(tag[0], sf.Name)}, ignored: tag[0] == "-", keepsName: slices.Contains(tag[1:], "noinline")}
 	for _, option := range tag[1:] {
 		if alias, ok := strings.CutPrefix(option, "alias:"); ok {
 			d.names = append(d.names, alias)

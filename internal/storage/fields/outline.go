@@ -95,37 +95,69 @@ func (o *outliner) number(l *layout) int {
 	number := len(o.structs)
 	o.numbers[l] = number
 	var s OutlineStruct
+	stored := o.storedFields(l, nil)
 	if o.syntax == (msgpack{}) && isStoredAsArray(l.goType) {
-		for i, f := range slices.DeleteFunc(slices.Clone(l.members), func(f *field) bool { return !f.listable() }) {
+		for i, f := range stored {
 			s.Fields = append(s.Fields, o.field("#"+strconv.Itoa(i+1), f.layout))
 		}
 	} else {
-		s = o.namedFields(l)
+		s = o.namedFields(l, stored)
 	}
 	o.structs[number-1] = s
 	return number
 }
 
-// namedFields describes a struct whose fields are stored by name. They are sorted, so that reordering
-// them in the program doesn't change the outline.
-func (o *outliner) namedFields(l *layout) (s OutlineStruct) {
-	names, aliases := slices.Sorted(maps.Keys(l.fields)), map[*field][]string{}
-	for _, name := range names {
-		if f := l.fields[name]; f.kind == removed {
-			s.Removed = append(s.Removed, name)
-		} else if name != f.name {
-			aliases[f] = append(aliases[f], name)
+// storedField is a field that a payload has under its name.
+type storedField struct {
+	*field
+	aliases []string
+}
+
+// storedFields returns the fields of the struct l, with those of an inlined struct in its place. The
+// members of a layout are less exact, because they include every name that a decoder accepts. around lists
+// the structs that embed l.
+func (o *outliner) storedFields(l *layout, around []*layout) (all []storedField) {
+	around = append(slices.Clip(around), l)
+	isInlined := func(f *field) bool { return !f.listable() && !f.keepsName && !slices.Contains(around, f.layout) }
+	taken := map[string]bool{}
+	for _, f := range l.members {
+		taken[f.name] = taken[f.name] || !f.promoted && !isInlined(f)
+	}
+	isTaken := func(f storedField) bool { return taken[f.name] }
+	for _, f := range l.members {
+		if f.promoted {
+			continue
+		}
+		added := []storedField{{f, aliasesOf(l, f)}}
+		if isInlined(f) {
+			// If a name is in use, JSON omits that field, and msgpack stores the struct under its own name.
+			if inner := o.storedFields(f.layout, around); o.syntax == (jsonText{}) || !slices.ContainsFunc(inner, isTaken) {
+				added = slices.DeleteFunc(inner, isTaken)
+			}
+		}
+		for _, one := range added {
+			all, taken[one.name] = append(all, one), true
 		}
 	}
-	for _, name := range names {
-		f := l.fields[name]
-		for hidden := []*field{}; !f.listable() && f.fields[name] != nil && !slices.Contains(hidden, f); f = f.fields[name] {
-			hidden = append(hidden, f) // the layout lists an embedded struct instead of its field of the same name
-		}
-		if f.kind != removed && name == f.name && f.listable() {
-			described := o.field(name, f.layout)
-			described.Aliases = aliases[f]
-			s.Fields = append(s.Fields, described)
+	return all
+}
+
+func aliasesOf(l *layout, f *field) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.fields)), func(name string) bool { return l.fields[name] != f || name == f.name })
+}
+
+// namedFields describes a struct whose fields are stored by name. They are sorted, so that reordering
+// them in the program doesn't change the outline.
+func (o *outliner) namedFields(l *layout, stored []storedField) (s OutlineStruct) {
+	slices.SortFunc(stored, func(a, b storedField) int { return strings.Compare(a.name, b.name) })
+	for _, f := range stored {
+		described := o.field(f.name, f.layout)
+		described.Aliases = append(described.Aliases, f.aliases...)
+		s.Fields = append(s.Fields, described)
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.fields)) {
+		if l.fields[name].kind == removed {
+			s.Removed = append(s.Removed, name)
 		}
 	}
 	return s

@@ -69,6 +69,25 @@ func TestRenamesSince(t *testing.T) {
 			_msgpack struct{} `msgpack:",as_array"` //lint:ignore U1000 the codec reads the tag
 			First    int
 		}
+		Net    struct{ ID, Value int }
+		Gross  struct{ ID, Value int }
+		oldBox struct {
+			Net `msgpack:",noinline" json:"Net"`
+		}
+		newBox struct {
+			Gross `msgpack:",noinline" json:"Gross"`
+		}
+		oldClash struct {
+			ID int
+			Net
+		}
+		newClash struct {
+			ID int
+			Gross
+		}
+		byOption struct {
+			Part Cents `json:",embed"`
+		}
 		movedLines struct {
 			Items []Amount `msgpack:"Items,alias:Lines"`
 		}
@@ -81,10 +100,12 @@ func TestRenamesSince(t *testing.T) {
 		t.Run("in an embedded struct", renameCase[struct{ Cents }, struct{ Amount }](isJSON, "", "Cents", "Amount"))
 		t.Run("in a type that contains itself", renameCase[oldChain, newChain](isJSON, "", "Cents", "Amount"))
 		t.Run("a whole struct", renameCase[struct{ Net Cents }, struct{ Gross Cents }](isJSON, "", "Net", "Gross"))
+		t.Run("an embedded struct with a name", renameCase[oldBox, newBox](isJSON, "", "Net", "Gross"))
 		t.Run("a time", renameCase[struct{ At time.Time }, struct{ Since time.Time }](isJSON, "", "At", "Since"))
 
 		t.Run("the old name in a tag", renameCase[Cents, tagged](isJSON))
 		t.Run("declared as removed", renameCase[Cents, replaced](isJSON))
+		t.Run("the type of an inlined struct", renameCase[struct{ Net }, struct{ Gross }](isJSON))
 		t.Run("added", renameCase[Cents, struct{ Cents, Tip int }](isJSON))
 		t.Run("replaced by another kind", renameCase[Cents, struct{ Note string }](isJSON))
 		t.Run("lost and gained in different structs", renameCase[struct {
@@ -94,6 +115,9 @@ func TestRenamesSince(t *testing.T) {
 		t.Run("moved into an embedded struct", renameCase[struct{ Amount int }, struct{ embeddedAmount }](isJSON))
 	}
 	t.Run("in a map's key", renameCase[map[Cents]bool, map[Amount]bool](false, "(map key).", "Cents", "Amount"))
+	t.Run("a struct that msgpack can't inline", renameCase[oldClash, newClash](false, "", "Net", "Gross"))
+	t.Run("within the option embed", renameCase[byOption, Amount](true, "", "Cents", "Amount"))
+	t.Run("moved out of the option embed", renameCase[byOption, Cents](true))
 	t.Run("an alias", renameCase[Cents, aliased](false))
 	t.Run("below an alias", renameCase[struct{ Lines []Cents }, movedLines](false, "Items.", "Cents", "Amount"))
 	t.Run("stored by position", renameCase[oldPair, newPair](false))

@@ -50,6 +50,7 @@ type declaration struct {
 	ignored    bool     // whether the tag leaves the field out
 	caseStrict bool     // see field.caseStrict
 	byOption   bool     // see field.byOption
+	keepsName  bool     // see field.keepsName
 	collects   bool     // whether the field holds the members that match no other field
 }
 
