@@ -286,6 +286,16 @@ func TestAPartitionStopsUntilAnOperatorAcceptsAGap(t *testing.T) {
 	}
 }
 
+func TestAnOperatorSeesAGapEvenIfTheTopicIsUnclearToo(t *testing.T) {
+	onEachKindOfNode(t, func(t *testing.T, r *reader) {
+		r.deliver(withoutID, 0, "0")
+		r.restart()
+		r.deliver(feed.Fetch{TopicID: "x", Unread: true}, 3, "3")
+		require.ErrorContains(t, r.stats().Stopped, "the records from 1 to 2 may be unread")
+		require.ErrorContains(t, r.stats().Stopped, "the topic has gained an id")
+	})
+}
+
 func TestAGapIsNoticedInAPartitionThatHasNeverHadARecord(t *testing.T) {
 	onEachKindOfNode(t, func(t *testing.T, r *reader) {
 		r.begin(7, true)

@@ -104,8 +104,11 @@ func (p *partition) openTopic(ctx *actor.Context, f Fetch) {
 		// A topic's first offset needn't be 0, so only the source can tell that a new topic has a gap.
 		b = &beginning{offset: f.Records[0].Offset, isDefault: f.Unread && h.generation == before.generation}
 	}
-	h, gap := h.begin(*b)
-	if !p.adopt(ctx, h, cmp.Or(unclear, gap)) {
+	h, doubt := h.begin(*b)
+	if doubt != nil && unclear != nil { // one Resume accepts both, so the operator must see both
+		doubt = fmt.Errorf("%w. Also, %w", doubt, unclear)
+	}
+	if !p.adopt(ctx, h, cmp.Or(doubt, unclear)) {
 		return
 	}
 	p.gate.Reset()
