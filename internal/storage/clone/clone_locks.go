@@ -65,7 +65,7 @@ func (h *heldLocks) release() {
 func (h *heldLocks) tryWithin(v reflect.Value) bool {
 	switch {
 	case !h.cloner.hasMutexes(v.Type()):
-	case isLock(v.Type()):
+	case IsLock(v.Type()):
 		return h.try(v)
 	case v.Kind() == reflect.Array:
 		return h.tryElements(v)
@@ -74,7 +74,7 @@ func (h *heldLocks) tryWithin(v reflect.Value) bool {
 		// it is shared, which walk.detachStruct arranges.
 		h.tryPointedTo(v)
 		for i := range v.NumField() {
-			if !h.tryWithin(fieldOf(v, i)) {
+			if !h.tryWithin(FieldOf(v, i)) {
 				return false
 			}
 		}
@@ -106,18 +106,18 @@ func (h *heldLocks) tryPointedTo(v reflect.Value) bool {
 // left to [heldLocks.tryWithin].
 func (h *heldLocks) tryGuards(v reflect.Value, outside bool) bool {
 	switch t := v.Type(); {
-	case isLock(t):
+	case IsLock(t):
 		return !outside || h.try(v)
 	case !h.cloner.hasMutexes(t):
 	case t.Kind() == reflect.Interface:
 		target := v.Elem()
-		return target.Kind() != reflect.Pointer || !isLock(target.Type().Elem()) || h.tryGuards(target, true)
+		return target.Kind() != reflect.Pointer || !IsLock(target.Type().Elem()) || h.tryGuards(target, true)
 	case t.Kind() == reflect.Pointer:
 		return v.IsNil() || h.tryGuards(v.Elem(), true)
 	case t.Kind() == reflect.Struct:
 		for i := range t.NumField() {
 			field := t.Field(i)
-			if (field.Anonymous || isGuard(field.Type, maxGuardDepth)) && !h.tryGuards(fieldOf(v, i), outside) {
+			if (field.Anonymous || isGuard(field.Type, maxGuardDepth)) && !h.tryGuards(FieldOf(v, i), outside) {
 				return false
 			}
 		}
@@ -138,7 +138,7 @@ const maxGuardDepth = 4
 // do. A field of such a type must be there to protect the fields next to it.
 func isGuard(t reflect.Type, depth int) bool {
 	switch kind := t.Kind(); {
-	case isLock(t) || t == reflect.TypeFor[sync.Locker]() || t == reflect.TypeFor[sync.Cond]():
+	case IsLock(t) || t == reflect.TypeFor[sync.Locker]() || t == reflect.TypeFor[sync.Cond]():
 		return true
 	case depth == 0:
 	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
@@ -156,7 +156,7 @@ func (c *Cloner) hasMutexes(t reflect.Type) bool {
 		return known.(bool)
 	}
 	found := isGuard(t, maxGuardDepth) || t.Kind() == reflect.Array && c.hasMutexes(t.Elem())
-	if t.Kind() == reflect.Struct && t.PkgPath() != "sync" && !isImmutable(t) {
+	if t.Kind() == reflect.Struct && t.PkgPath() != "sync" && !IsImmutable(t) {
 		for i := range t.NumField() {
 			found = found || c.hasMutexes(t.Field(i).Type)
 		}
@@ -169,12 +169,12 @@ func (c *Cloner) hasMutexes(t reflect.Type) bool {
 // mutexes, which this call of Clone has locked, so that those of the copy are unlocked.
 func (c *Cloner) setWithoutMutexes(copied, original reflect.Value) {
 	switch t := original.Type(); {
-	case isLock(t):
+	case IsLock(t):
 	case t.Kind() == reflect.Array:
 		c.setElementsWithoutMutexes(copied, original)
 	case t.Kind() == reflect.Struct && c.hasMutexes(t):
 		for i := range t.NumField() {
-			c.setWithoutMutexes(fieldOf(copied, i), fieldOf(original, i))
+			c.setWithoutMutexes(FieldOf(copied, i), FieldOf(original, i))
 		}
 	default:
 		copied.Set(original)

@@ -9,20 +9,20 @@ import (
 
 const actorPackage = "github.com/troupe-go/troupe/actor"
 
-// isShared reports whether a copy may refer to the same memory as an original of type t.
-func isShared(t reflect.Type) bool {
+// IsShared reports whether a copy may refer to the same memory as an original of type t.
+func IsShared(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		// Programs compare errors by identity, so a copy of io.EOF would no longer match io.EOF.
 		return t.Implements(reflect.TypeFor[error]()) || isHandle(t.Elem()) || hasLock(t.Elem()) && !guardsOnlyData(t.Elem())
 	}
-	return isImmutable(t)
+	return IsImmutable(t)
 }
 
-// isImmutable reports whether t is a known struct type, such as time.Time, whose internal data
+// IsImmutable reports whether t is a known struct type, such as time.Time, whose internal data
 // callers can't modify, so that a shallow copy is enough. This doesn't extend to pointers to t: a
 // clone must not share a *time.Time with the original, because an assignment through the pointer
 // would change both.
-func isImmutable(t reflect.Type) bool {
+func IsImmutable(t reflect.Type) bool {
 	packages := []string{"time", "net/netip", "reflect", "regexp", "unique", actorPackage}
 	return t.Kind() == reflect.Struct && slices.Contains(packages, t.PkgPath()) && !hasExportedField(t)
 }
@@ -34,9 +34,9 @@ func isHandle(t reflect.Type) bool {
 	case "time":
 		return slices.Contains([]string{"Location", "Timer", "Ticker"}, t.Name())
 	case "reflect":
-		return isImmutable(t)
+		return IsImmutable(t)
 	case actorPackage:
-		return isImmutable(t) && !strings.HasPrefix(t.Name(), "Ref[")
+		return IsImmutable(t) && !strings.HasPrefix(t.Name(), "Ref[")
 	}
 	return false
 }
@@ -45,17 +45,18 @@ func hasExportedField(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
 }
 
-func isLock(t reflect.Type) bool {
+// IsLock reports whether t is a sync.Mutex or a sync.RWMutex.
+func IsLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
 // hasLock reports whether t is a struct with a mutex as a direct field.
 func hasLock(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct || isLock(t) {
+	if t.Kind() != reflect.Struct || IsLock(t) {
 		return false
 	}
 	for i := range t.NumField() {
-		if isLock(t.Field(i).Type) {
+		if IsLock(t.Field(i).Type) {
 			return true
 		}
 	}
@@ -66,7 +67,7 @@ func hasLock(t reflect.Type) bool {
 func guardsOnlyData(t reflect.Type) bool {
 	seen := map[reflect.Type]bool{}
 	for i := range t.NumField() {
-		if field := t.Field(i).Type; !isLock(field) && !isData(field, seen) {
+		if field := t.Field(i).Type; !IsLock(field) && !isData(field, seen) {
 			return false
 		}
 	}
@@ -78,7 +79,7 @@ func guardsOnlyData(t reflect.Type) bool {
 // rather than a value. Locks and atomic variables are excluded too, because the data behind them
 // could change during the copy. seen holds the types already visited.
 func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] || isImmutable(t) {
+	if seen[t] || IsImmutable(t) {
 		return true
 	}
 	if t.PkgPath() == "sync" || t.PkgPath() == "sync/atomic" {

@@ -14,6 +14,11 @@ func DeclaresKey(tag reflect.StructTag) bool {
 	return slices.Contains(strings.Split(tag.Get("troupe"), ","), "key")
 }
 
+// HasOption reports whether option is among the comma-separated words of a field's tag "troupe".
+func HasOption(tag reflect.StructTag, option string) bool {
+	return slices.ContainsFunc(strings.Split(tag.Get("troupe"), ","), func(word string) bool { return strings.TrimSpace(word) == option })
+}
+
 // IsIDField reports whether a field is the id of its struct, given the Go names of both. An id is
 // called ID, UUID, Key or SKU, or is named after its struct, like TaskID in a Task.
 func IsIDField(structName, fieldName string) bool {

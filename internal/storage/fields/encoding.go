@@ -1,0 +1,45 @@
+package fields
+
+import (
+	"reflect"
+	"strings"
+
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Encoding tells other packages which parts of a Go type msgpack or JSON stores. The zero Encoding
+// stands for the other formats, which don't reveal that. Encodings can be compared with ==.
+type Encoding struct{ syntax syntax }
+
+// EncodingOf returns the encoding of a registered type.
+func EncodingOf(t *codec.Type) Encoding {
+	switch t.EncodingID() {
+	case wire.EncodingMsgpack:
+		return Encoding{msgpack{}}
+	case wire.EncodingJSON:
+		return Encoding{jsonText{}}
+	}
+	return Encoding{}
+}
+
+// IsOpaque reports whether the program's own code decides what is stored of a value of type t.
+func (e Encoding) IsOpaque(t reflect.Type) bool {
+	return e.syntax == nil || e.syntax.decodesItself(reflect.PointerTo(t))
+}
+
+// Omits reports whether f, a field of a struct that isn't opaque, is never stored.
+func (e Encoding) Omits(f reflect.StructField) bool {
+	if e.syntax == (jsonText{}) {
+		described := jsonrules.FieldOf(f)
+		return !described.HasValue() && described.Role != jsonrules.Embedded
+	}
+	name, _, _ := strings.Cut(f.Tag.Get(e.syntax.tag()), ",")
+	return name == "-" || !f.IsExported() && (!f.Anonymous || dereferenced(f.Type).Kind() != reflect.Struct)
+}
+
+// DecodesItself reports whether t has a method with which msgpack or JSON would decode it.
+func DecodesItself(t reflect.Type) bool {
+	return Encoding{msgpack{}}.IsOpaque(t) || Encoding{jsonText{}}.IsOpaque(t)
+}
