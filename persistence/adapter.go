@@ -177,9 +177,12 @@ func (a *Adapters) extend(one *Adapter) {
 	}
 }
 
+// writes reports whether a [ToJournal] adapter converts the values of typ.
+func (a *Adapters) writes(typ reflect.Type) bool { return a != nil && a.write[typ] != nil }
+
 // storable returns an error if typ is neither registered nor converted by a [ToJournal] adapter.
 func (a *Adapters) storable(reg *codec.Registry, typ reflect.Type) error {
-	if a != nil && a.write[typ] != nil {
+	if a.writes(typ) {
 		return nil
 	}
 	_, err := reg.OfType(typ)

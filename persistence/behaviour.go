@@ -66,8 +66,8 @@ type SnapshotSaved struct {
 	Seq uint64
 }
 
-// SnapshotFailed signals that a snapshot couldn't be stored, or that the data it replaces
-// couldn't be deleted. Nothing is lost, and the next snapshot is made when it is due.
+// SnapshotFailed signals that a snapshot couldn't be stored or wouldn't restore the state, or that the
+// data it replaces couldn't be deleted. Nothing is lost, and the next snapshot is made when it is due.
 type SnapshotFailed struct {
 	// Seq is the number of the last event in the snapshot.
 	Seq uint64

@@ -60,6 +60,8 @@
 //   - Snapshots are only an optimization. Events are deleted only when a stored snapshot covers them.
 //     A damaged or unreadable snapshot is skipped. So is one that is older than a field of the state,
 //     if the events before it can be replayed and the field lacks the tag `troupe:"startsZero"`.
+//   - A snapshot is saved only if it restores the state, apart from time zones, the elements that two
+//     slices share, and fields with the tag `troupe:"lossy"`. Types that encode themselves are trusted.
 //   - A snapshot, and the deletion of old events, snapshots or states, continues after its actor
 //     has stopped. It delays a passivation or a hand-off by at most half a second, and the system's
 //     shutdown by at most half of the last phase's timeout. If it is cut short, the next deletion

@@ -120,6 +120,11 @@ func (a *eventSourced[S, C, E]) NewCursor(sys *actor.System) states.Cursor {
 	return a.entity.store.newCursor(sys)
 }
 
+// CheckSnapshotType implements [states.SnapshotChecker].
+func (a *eventSourced[S, C, E]) CheckSnapshotType(sys *actor.System, state reflect.Type) error {
+	return a.entity.store.checkSnapshotTypeIn(sys, state)
+}
+
 // Treatment lets the record of stored fields find the types that only the adapters read.
 func (a *eventSourced[S, C, E]) Treatment(t *codec.Type) (isAdapted, isDropped bool) {
 	return a.entity.store.cfg.Adapters.treatment(t)

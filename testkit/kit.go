@@ -40,8 +40,8 @@ type Config struct {
 	// Strict, a use while the actor runs may go unnoticed.
 	Strict bool
 	// Unchecked turns off the checks that no message is lost, that hooks are called in order, that
-	// an actor.Context is used only during its turn, and that Decide leaves a durable state unchanged.
-	// Benchmarks always run without these checks.
+	// an actor.Context is used only during its turn, that Decide leaves a durable state unchanged, and that
+	// snapshots restore their states. Benchmarks always run without these checks.
 	Unchecked bool
 }
 

@@ -50,7 +50,7 @@ var apiConfig = httpapi.Config{
 }
 
 func (s *shop) routes(api *httpapi.API) {
-	httpapi.State(api, "GET /carts/{id}", s.reader, httpapi.ShowInitial()) // reads the journal without starting the entity
+	httpapi.State(api, "GET /carts/{id}", s.reader, httpapi.ShowInitial()) // reads the journal instead of asking the entity
 	httpapi.Command[Add](api, "POST /carts/{id}", s.carts)
 	httpapi.Func(api, "POST /carts/{id}/order", s.order)
 	httpapi.Func(api, "GET /sales/{article}", s.sold)

@@ -59,7 +59,7 @@ func OpenComponents(life *ending.Context, cl *cluster.Cluster, settings *config.
 // the settings, and starts the parts that have to know all of them.
 func (cs *Components) Finish() error {
 	component.AnnounceTypes(cs.sys)
-	if err := errors.Join(cs.checkTypes(), checkEntityTypes(cs.sys, cs.settings)); err != nil {
+	if err := errors.Join(cs.checkTypes(), checkEntityTypes(cs.sys, cs.settings), checkLateSnapshots(cs.sys)); err != nil {
 		return err
 	}
 	if err := cs.fields.Finish(); err != nil {

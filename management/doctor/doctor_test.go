@@ -136,7 +136,8 @@ var violations = map[string]func(f *facts){
 	"feed-stopped": func(f *facts) {
 		f.work.feedsStopped = []string{"payments (topic payments, partition 1, offset 7: can't be decoded)"}
 	},
-	"long-history": func(f *facts) { f.work.longHistories = []string{"poll/lunch (no snapshots)"} },
+	"lossy-snapshot": func(f *facts) { f.work.lossySnapshots = []string{"cart/7 (shop.Cart.Notes has another value)"} },
+	"long-history":   func(f *facts) { f.work.longHistories = []string{"poll/lunch (no snapshots)"} },
 	"deletions-waiting": func(f *facts) {
 		f.work.deletions = errors.New(`3 deletions of events wait, because projection orders hasn't handled event 7 of "order/1"`)
 	},

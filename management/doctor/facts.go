@@ -119,6 +119,8 @@ type work struct {
 	absent []string
 	// Descriptions of the running entities that have a long history and take no snapshots.
 	longHistories []string
+	// Descriptions of the entities whose snapshots wouldn't restore their states.
+	lossySnapshots []string
 	// Reason why event deletions are delayed, or nil.
 	deletions error
 	// These lists describe the feeds that can't use their broker, have stopped partitions or are
@@ -179,6 +181,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.workers = faultsOf(board, component.WorkersFailing)
 	f.work.neverIdleEntities = faultsOf(board, component.EntitiesNeverIdle)
 	f.work.longHistories = faultsOf(board, component.LongHistory)
+	f.work.lossySnapshots = faultsOf(board, component.LossySnapshot)
 	f.work.feedsBehind = faultsOf(board, component.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

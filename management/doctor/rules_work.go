@@ -133,6 +133,9 @@ var workRules = []rule{
 	{"long-history", false, "the program has to register the type of their state, and to set SnapshotEvery in their persistence config", func(f *facts) string {
 		return listed("entities will be unavailable for seconds when they move or restart, because they replay a long history", f.work.longHistories)
 	}},
+	{"lossy-snapshot", false, "the program has to change the field that the warning \"snapshot failed\" names, or to tag it as lossy", func(f *facts) string {
+		return listed("entities save no snapshots and delete no old events, because a snapshot would restore another state", f.work.lossySnapshots)
+	}},
 	{"deletions-waiting", false, "repair or resume the projection, whose state troupe projection list shows; if it may lose the events, the program has to declare it with MayMissDeleted", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""

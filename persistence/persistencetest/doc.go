@@ -5,7 +5,7 @@
 //
 // [Play] runs commands through a behaviour without an actor, and returns their results. [Replay]
 // computes the state that results from a list of events. [Versions] checks that the events stored
-// by earlier releases can still be read.
+// by earlier releases can still be read, and [SurvivesSnapshot] that a snapshot restores a state.
 //
 // To test how an actor handles a failing store, wrap the store in a [Faulty]. It can refuse calls,
 // report writes as in doubt, delay calls or block them.

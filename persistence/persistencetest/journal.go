@@ -23,7 +23,7 @@ func Journal(t testing.TB, open func(t testing.TB) persistence.Journal) {
 }
 
 var journalChecks = []check[persistence.Journal]{
-	{"events come back as they were written", fidelity},
+	{"events come back as they were written", unchangedEvents},
 	{"a replay yields the events of its range in order", windows},
 	{"an unknown id has no events", unknownID},
 	{"an append is stored whole or not at all", wholeOrNothing},
@@ -41,7 +41,7 @@ var journalChecks = []check[persistence.Journal]{
 	{"random calls have the results of the model", likeTheModel},
 }
 
-func fidelity(t testing.TB, j persistence.Journal) {
+func unchangedEvents(t testing.TB, j persistence.Journal) {
 	const id = "account|ümlaut/\x01 |'\"%_"
 	every := make([]byte, 256)
 	for i := range every {

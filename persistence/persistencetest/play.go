@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/fidelity"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
@@ -110,8 +111,9 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 			break
 		}
 	}
-	if replayed := Replay(b, p.Events...); !reflect.DeepEqual(replayed, p.State) {
-		t.Errorf("replaying the events leads to %+v, the commands led to %+v: Evolve is not pure", replayed, p.State)
+	replayed := Replay(b, p.Events...)
+	if err := new(fidelity.Checker).Compare(nil, fidelity.Exact, p.State, replayed); err != nil {
+		t.Errorf("replaying the events leads to %+v, the commands led to %+v: Evolve is not pure (after the replay, %v)", replayed, p.State, err)
 	}
 	return p
 }

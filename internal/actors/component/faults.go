@@ -30,6 +30,7 @@ const (
 	EntitiesNeverIdle                  // entities have no idle moment; keyed by entity type
 	RemindersFailing                   // reminders keep failing; keyed by the name of their service
 	LongHistory                        // an entity has a long history and no snapshots; keyed by its persistence id
+	LossySnapshot                      // an entity's snapshot wouldn't restore its state; keyed by its persistence id
 	kinds
 )
 

@@ -23,6 +23,7 @@ const (
 	ChangedState    Kind = "changed-state"
 	UnsharedAppends Kind = "unshared-appends"
 	LongHistory     Kind = "long-history"
+	LossySnapshot   Kind = "lossy-snapshot"
 )
 
 // Reporter reports each kind of mistake once per type, so its memory is bounded by the program's

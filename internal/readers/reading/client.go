@@ -44,7 +44,7 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 		hosts := c.hosts()
 		for range hosts {
 			failovers := c.failovers.Load()
-			host := hosts[(c.sys.UID()+uint64(failovers))%uint64(len(hosts))] // the UID spreads the clients
+			host := c.choose(hosts, failovers)
 			r, err := c.askHost(ctx, host, q)
 			if err == nil || errors.Is(err, persistence.ErrCorrupt) || errors.Is(err, persistence.ErrInvalid) {
 				return r, err
@@ -65,6 +65,11 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 	}
 	return result{}, fmt.Errorf("%w: no host of the entities %q has read for this node: %v",
 		persistence.ErrUnavailable, c.typeName, cause)
+}
+
+// choose returns the host to use after the given number of failovers. The UID spreads the clients.
+func (c *client) choose(hosts []string, failovers uint32) string {
+	return hosts[(c.sys.UID()+uint64(failovers))%uint64(len(hosts))]
 }
 
 func (c *client) askHost(ctx context.Context, host string, q query) (result, error) {

@@ -1,6 +1,7 @@
 // Package reading reads the states and events of persistent entities directly from their journal,
-// on any node. It never starts, claims or sends a message to an entity. Reads are therefore
-// unaffected by passivation, moves and crashes, and don't disturb the entity.
+// on any node. It never claims an entity or waits for one. Reads are therefore unaffected by
+// passivation, moves and crashes. It starts an entity only so that it replaces an outdated snapshot
+// (renewal.go).
 //
 // [Start] returns a [Type], which can read one state, read a history, or follow an entity's states
 // or events. A [Projector] supplies a projection with the state after each event.

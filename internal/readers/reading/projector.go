@@ -284,7 +284,7 @@ func (p *Projector) saveCheckpoint(ctx context.Context, id string, entity *proje
 	}
 	if err != nil {
 		p.warnOnce(persistenceID, err, "a projection can't save a checkpoint, so it replays whole histories after evictions and failures; "+
-			"register the type of the state, and set SnapshotEvery for the entities")
+			"register the type of the state, set SnapshotEvery for the entities, and correct any field that the error names")
 	}
 }
 

@@ -115,6 +115,7 @@ func (all *followers) read(ctx context.Context, v *followedEntity, r *refresh) (
 	if isUnchanged := known.Basis.Seq > 0 && state.Basis == known.Basis; err != nil || isUnchanged {
 		return err
 	}
+	t.renewAfter(v.id, state)
 	r.isLost = v.cursor.Contradicts(known)
 	began := t.sys.Clock().Now()
 	r.state, r.bytes = t.detach(state)

@@ -3,6 +3,7 @@ package reading
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
@@ -88,6 +89,10 @@ func (s *server) answer(q query, asker actor.PID) (r result, err error) {
 		r.Changes, err = t.changes.AwaitChanges(ctx, q.After, min(q.EventsMax, maxSearchEvents))
 	case newNote:
 		err = t.ReplaceNote(ctx, q.ID, states.Note{Version: q.From, Payload: q.Payload})
+	case renewSnapshot:
+		if entityID, ok := strings.CutPrefix(q.ID, t.persistenceID("")); ok {
+			t.renew(entityID)
+		}
 	default:
 		err = fmt.Errorf("%w: this release doesn't know the query %d", persistence.ErrUnavailable, q.Subject)
 	}

@@ -24,6 +24,9 @@ const (
 	// newNote asks the host to store query.Payload as version query.From of the note query.ID. Hosts of
 	// release 0.11 refuse it.
 	newNote
+	// renewSnapshot asks the host to start the entity query.ID, whose snapshot is outdated. A host with
+	// release 0.11 answers with an error, which the sender ignores.
+	renewSnapshot
 )
 
 // query asks a host of an entity type to read that type's stored data. Hosts keep nothing between
