@@ -180,8 +180,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, component.FeedSourceDown), faultsOf(board, component.FeedStopped)
 	f.work.workers = faultsOf(board, component.WorkersFailing)
 	f.work.neverIdleEntities = faultsOf(board, component.EntitiesNeverIdle)
-	f.work.longHistories = faultsOf(board, component.LongHistory)
-	f.work.lossySnapshots = faultsOf(board, component.LossySnapshot)
+	f.work.longHistories, f.work.lossySnapshots = faultsOf(board, component.LongHistory), faultsOf(board, component.LossySnapshot)
 	f.work.feedsBehind = faultsOf(board, component.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

@@ -16,9 +16,8 @@ import (
 func (c *Checker) Compare(reg *codec.Registry, level Level, original, copied any) error {
 	w := comparison{checker: c, reg: reg, level: level}
 	w.compareStates(original, copied)
-	// Sharing is no difference if the copy has it too, as it does if an adapter restores it.
 	for a, b := range w.spans.overlaps() {
-		if b.start-a.start != b.twin-a.twin {
+		if !w.isSharedInCopy(a, b) {
 			if w.shared == nil {
 				w.shared = map[uintptr]bool{}
 			}
@@ -45,6 +44,9 @@ type comparison struct {
 	found   differences
 
 	spans spans
+	// twins holds, for the number of each span, the start of the corresponding memory in the copy. It
+	// stays empty at the level Encoded.
+	twins []uintptr
 	// shared holds the starts of the spans that are shared only in the original. It is nil during the
 	// first walk.
 	shared  map[uintptr]bool
@@ -93,6 +95,12 @@ func (s *visits) add(v visit) bool {
 type heldPlan struct {
 	*plan
 	holder *plan
+}
+
+// isSharedInCopy reports whether two overlapping spans of the original overlap in the same way in the
+// copy. An adapter may restore that, but the codec never does.
+func (w *comparison) isSharedInCopy(a, b *span) bool {
+	return w.level != Encoded && b.start-a.start == w.twins[b.number()]-w.twins[a.number()]
 }
 
 func (w *comparison) compareStates(original, copied any) {
@@ -240,10 +248,12 @@ func (w *comparison) compareReferences(p *plan, at string, a, b reflect.Value) b
 	if pair.a == pair.b {
 		return true
 	}
-	if w.shared == nil {
-		w.spans.add(p, a, pair.b)
-	} else if w.shared[pair.a] {
-		w.found.add(difference{at: at, problem: separated})
+	if w.shared != nil {
+		if w.shared[pair.a] {
+			w.found.add(difference{at: at, problem: separated})
+		}
+	} else if w.spans.add(p, a) && w.level != Encoded {
+		w.twins = append(w.twins, pair.b)
 	}
 	// The codec refuses cycles, but an adapter may convert them.
 	if p.elem.traits&w.wanted == 0 && !p.keysMayChange || p.traits&mayRecur != 0 && !w.visited.add(pair) {

@@ -51,7 +51,7 @@ func (s *scan) finds(p *plan, v reflect.Value) bool {
 	if v.IsNil() || p.form == slice && v.Len() == 0 {
 		return false
 	}
-	s.spans.add(p, v, 0)
+	s.spans.add(p, v)
 	switch {
 	case p.keysMayChange:
 		return v.Len() > 0

@@ -12,13 +12,16 @@ import (
 // span is the memory that a pointer, a map or a slice refers to. Addresses are stable, because
 // everything that reflection reaches is on the heap, where Go doesn't move values.
 type span struct {
-	start   uintptr
-	twin    uintptr // start of the corresponding memory in the copy; 0 in a scan
-	size    uint32
-	isSlice bool
+	start uintptr
+	size  uint32
+	// mark is twice the number of the spans that were added before, plus 1 for a slice. The two share a
+	// field because the size of a span determines the cost of a state with many pointers.
+	mark uint32
 }
 
-func (s *span) end() uintptr { return s.start + uintptr(s.size) }
+func (s *span) number() int   { return int(s.mark / 2) }
+func (s *span) isSlice() bool { return s.mark%2 == 1 }
+func (s *span) end() uintptr  { return s.start + uintptr(s.size) }
 
 // spans collects the memory that a walk passes, in order to find out whether any is shared.
 type spans struct {
@@ -26,22 +29,24 @@ type spans struct {
 	hasPointers bool // whether the list has the target of a pointer
 }
 
-// add records the memory of v, a pointer, a map or a slice that isn't nil and has the plan p.
-func (s *spans) add(p *plan, v reflect.Value, twin uintptr) {
-	size := uintptr(1) // nothing can point into a map, so its first byte represents it
+// add records the memory of v, a pointer, a map or a slice that isn't nil and has the plan p. It reports
+// whether that has taken a span.
+func (s *spans) add(p *plan, v reflect.Value) bool {
+	size, mark := uintptr(1), uint32(2*len(s.list))
 	switch {
-	case p.form == mapping:
+	case p.form == mapping: // nothing can point into a map, so its first byte represents it
 	case p.shareable:
-		return
+		return false
 	case p.form == pointer:
 		size, s.hasPointers = p.elemSize, true
 	default:
-		size = p.elemSize * uintptr(v.Len())
+		size, mark = p.elemSize*uintptr(v.Len()), mark+1
 	}
 	if len(s.list) == cap(s.list) {
 		s.list = slices.Grow(s.list, len(s.list)) // append would grow a long list in many small steps
 	}
-	s.list = append(s.list, span{uintptr(v.UnsafePointer()), twin, uint32(min(size, math.MaxUint32)), p.form == slice})
+	s.list = append(s.list, span{uintptr(v.UnsafePointer()), uint32(min(size, math.MaxUint32)), mark})
+	return true
 }
 
 // expect makes room for the spans of a collection with n elements of the plan elem.
@@ -56,7 +61,7 @@ func (s *spans) expect(elem *plan, n int) {
 func (s *spans) overlaps() iter.Seq2[*span, *span] {
 	return func(yield func(earlier, later *span) bool) {
 		if !s.hasPointers {
-			s.list = slices.DeleteFunc(s.list, func(s span) bool { return s.isSlice })
+			s.list = slices.DeleteFunc(s.list, func(s span) bool { return s.isSlice() })
 		}
 		sorted := sortByStart(s.list)
 		// Among the spans so far, these are the pointer or map, and the slice, that end last.
@@ -66,13 +71,13 @@ func (s *spans) overlaps() iter.Seq2[*span, *span] {
 			if next.start < reference.end() && !yield(reference, next) {
 				return
 			}
-			if !next.isSlice && next.start < elements.end() && !yield(elements, next) {
+			if !next.isSlice() && next.start < elements.end() && !yield(elements, next) {
 				return
 			}
 			switch {
-			case next.isSlice && next.end() > elements.end():
+			case next.isSlice() && next.end() > elements.end():
 				elements = next
-			case !next.isSlice && next.end() > reference.end():
+			case !next.isSlice() && next.end() > reference.end():
 				reference = next
 			}
 		}

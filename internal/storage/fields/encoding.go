@@ -2,10 +2,8 @@ package fields
 
 import (
 	"reflect"
-	"strings"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -31,12 +29,7 @@ func (e Encoding) IsOpaque(t reflect.Type) bool {
 
 // Omits reports whether f, a field of a struct that isn't opaque, is never stored.
 func (e Encoding) Omits(f reflect.StructField) bool {
-	if e.syntax == (jsonText{}) {
-		described := jsonrules.FieldOf(f)
-		return !described.HasValue() && described.Role != jsonrules.Embedded
-	}
-	name, _, _ := strings.Cut(f.Tag.Get(e.syntax.tag()), ",")
-	return name == "-" || !f.IsExported() && (!f.Anonymous || dereferenced(f.Type).Kind() != reflect.Struct)
+	return e.syntax.declare(f).ignored || !f.IsExported() && (!f.Anonymous || dereferenced(f.Type).Kind() != reflect.Struct)
 }
 
 // DecodesItself reports whether t has a method with which msgpack or JSON would decode it.
