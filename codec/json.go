@@ -330,15 +330,16 @@ func checkJSONDepth(b []byte) error {
 	if bytes.Count(b, []byte("{"))+bytes.Count(b, []byte("[")) <= MaxDepth { // much faster than a scan
 		return nil
 	}
-	for s, depth := (jsonrules.Scanner{Data: b}), 0; s.Peek() != 0; {
-		switch s.Token()[0] {
+	depth := 0
+	for _, c := range jsonrules.OutsideStrings(b) {
+		switch c {
 		case '{', '[':
 			depth++
+			if depth > MaxDepth {
+				return fmt.Errorf("%w: more than %d levels", ErrTooDeep, MaxDepth)
+			}
 		case '}', ']':
 			depth--
-		}
-		if depth > MaxDepth {
-			return fmt.Errorf("%w: more than %d levels", ErrTooDeep, MaxDepth)
 		}
 	}
 	return nil

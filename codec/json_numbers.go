@@ -49,13 +49,16 @@ func checkJSONNumbers(typ reflect.Type, body []byte) error {
 }
 
 // hasInexactNumber reports whether body, which is valid JSON, contains a number that [exactFloat]
-// refuses.
+// refuses. It ignores signs, which make no difference to that.
 func hasInexactNumber(body []byte) bool {
-	for s := (jsonrules.Scanner{Data: body}); s.Peek() != 0; {
-		token := s.Token()
-		isNumber := token[0] == '-' || '0' <= token[0] && token[0] <= '9'
-		if isNumber && (len(token) > exactDigits || bytes.ContainsAny(token, "eE")) {
-			if _, err := exactFloat(json.Number(token)); err != nil {
+	end := 0 // index after the latest number
+	for i, c := range jsonrules.OutsideStrings(body) {
+		if i < end || c < '0' || c > '9' {
+			continue
+		}
+		end = len(body) - len(bytes.TrimLeft(body[i:], "0123456789.eE+-"))
+		if number := body[i:end]; len(number) > exactDigits || bytes.ContainsAny(number, "eE") {
+			if _, err := exactFloat(json.Number(number)); err != nil {
 				return true
 			}
 		}

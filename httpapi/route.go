@@ -23,6 +23,8 @@ type route struct {
 	sharedSpellings []*spelling
 	// checksValues is set if the response has interfaces, whose values may have an Inspect method.
 	checksValues bool
+	// mayBeBlank is set if the response has interfaces, whose values may have data that their JSON lacks.
+	mayBeBlank bool
 }
 
 // progress records how far a request has got, which determines what an error response may claim.

@@ -46,7 +46,8 @@ func TestMarshalRefusesAStructWhoseDataWouldBeMissing(t *testing.T) {
 	} {
 		_, err := jsonrules.Marshal(c.value)
 		require.ErrorContains(t, err, "the JSON of a ", title)
-		require.Equal(t, c.inType, jsonrules.CheckType(reflect.TypeOf(c.value)) != nil, title)
+		open, err := jsonrules.CheckType(reflect.TypeOf(c.value))
+		require.Equal(t, []bool{c.inType, !c.inType}, []bool{err != nil, open}, title)
 	}
 }
 

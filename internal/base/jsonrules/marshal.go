@@ -31,11 +31,11 @@ func PointerTo(v any) any {
 	return Addressable(reflect.ValueOf(v)).Addr().Interface()
 }
 
-// CheckType returns an error if [Marshal] would refuse values of type t, apart from those that only its
-// interfaces reveal. t may be nil.
-func CheckType(t reflect.Type) error {
-	found, _ := blanks.InType(t)
-	return ErrBlank(found)
+// CheckType returns an error if [Marshal] would refuse values of type t, which may be nil. open reports
+// whether t has interfaces, whose values only Marshal can check.
+func CheckType(t reflect.Type) (open bool, err error) {
+	found, open := blanks.InType(t)
+	return open, ErrBlank(found)
 }
 
 var blanks = Search{Visit: Blank}

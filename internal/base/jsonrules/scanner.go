@@ -3,13 +3,15 @@ package jsonrules
 import (
 	"bytes"
 	"encoding/json/jsontext"
+	"iter"
 )
 
 // Scanner steps through JSON without allocating. It doesn't check the syntax, and treats commas
 // and colons as white space. In malformed JSON it finds arbitrary values, but still reaches the end.
 //
 // It is for text that encoding/json writes or decodes anyway. A jsontext.Decoder would check the syntax
-// once more, which slows down a typed HTTP route noticeably, and it can't return to an earlier position.
+// once more, which costs a route with a long list over 5 % more instructions, and it can't
+// return to an earlier position.
 type Scanner struct {
 	Data []byte
 	Pos  int // index of the next byte to read
@@ -52,12 +54,7 @@ func (s *Scanner) Skip() []byte {
 		i++
 		switch {
 		case first == '"':
-			for ; i < len(data) && data[i] != '"'; i++ {
-				if data[i] == '\\' {
-					i++
-				}
-			}
-			i = min(i+1, len(data))
+			i = endOfString(data, i)
 		case first == '{' || first == '[':
 			depth++
 		case first == '}' || first == ']':
@@ -70,6 +67,30 @@ func (s *Scanner) Skip() []byte {
 	}
 	s.Pos = i
 	return data[start:i]
+}
+
+// endOfString returns the index after the string whose content begins at the index i.
+func endOfString(data []byte, i int) int {
+	for ; i < len(data) && data[i] != '"'; i++ {
+		if data[i] == '\\' {
+			i++
+		}
+	}
+	return min(i+1, len(data))
+}
+
+// OutsideStrings yields the bytes of JSON that belong to no string, with their indexes. That is faster
+// than reading tokens, for a caller that looks only for brackets or digits.
+func OutsideStrings(data []byte) iter.Seq2[int, byte] {
+	return func(yield func(int, byte) bool) {
+		for i := 0; i < len(data); i++ {
+			if data[i] == '"' {
+				i = endOfString(data, i+1) - 1
+			} else if !yield(i, data[i]) {
+				return
+			}
+		}
+	}
 }
 
 // Unquote returns the text of a JSON string. The result may share its memory with quoted.
