@@ -28,8 +28,6 @@ const (
 	map32    = 0xdf
 )
 
-func (msgpack) tag() string { return "msgpack" }
-
 func (msgpack) decodesItself(pointer reflect.Type) bool {
 	return hasMethod(pointer, reflect.TypeFor[codec.Decoder](), reflect.TypeFor[library.CustomDecoder](), reflect.TypeFor[library.Unmarshaler](),
 		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())

@@ -6,8 +6,6 @@ import "reflect"
 // as a slice that holds exactly its bytes. Callers pass payloads that the codec has already decoded
 // successfully; malformed input gives empty results, but never a panic.
 type syntax interface {
-	// tag returns the struct tag key that sets field names in this format: "json" or "msgpack".
-	tag() string
 	decodesItself(pointer reflect.Type) bool
 	// declare returns what the tag of a struct's field means in this format.
 	declare(sf reflect.StructField) declaration
