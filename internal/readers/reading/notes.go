@@ -6,41 +6,23 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/latest"
 	"github.com/troupe-go/troupe/persistence"
 )
-
-// Each version of a note is an event named journals.HandledName, which the projections of every
-// release skip. Its writer deletes the earlier versions.
 
 var _ states.Notes = (*Type)(nil)
 
 // ReadNote implements [states.Notes].
 func (t *Type) ReadNote(ctx context.Context, id string) (n states.Note, err error) {
 	defer contain.PanicAs(&err) // the journal may be user code
-	journal := t.cfg.Persistence.Journal
-	// If the replay yields nothing, a writer has probably just replaced the event. The loop ends once the
-	// highest number stays the same.
-	for n.Payload == nil {
-		highest, err := journal.HighestSeq(ctx, id)
-		if err != nil || highest == n.Version {
-			return n, err
-		}
-		n.Version = highest
-		for e, err := range journal.Replay(ctx, id, highest, persistence.SeqMax) {
-			if errors.Is(err, persistence.ErrCorrupt) {
-				break
-			}
-			if err != nil {
-				return states.Note{}, err
-			}
-			n = states.Note{Version: e.Seq, Payload: e.Payload}
-		}
+	n.Payload, n.Version, err = latest.Value{Journal: t.cfg.Persistence.Journal, ID: id}.Load(ctx)
+	if errors.Is(err, persistence.ErrCorrupt) { // the version suffices to replace a damaged note
+		return n, nil
 	}
-	return n, nil
+	return n, err
 }
 
 // ReplaceNote implements [states.Notes].
@@ -53,12 +35,7 @@ func (t *Type) ReplaceNote(ctx context.Context, id string, n states.Note) (err e
 	if c, isRemote := journal.(*client); isRemote {
 		return c.replaceNote(ctx, id, n)
 	}
-	event := persistence.Event{Seq: n.Version, Name: journals.HandledName, Time: t.sys.Clock().Now(), Payload: n.Payload}
-	if err := journal.Append(ctx, id, actor.Epoch{}, []persistence.Event{event}); err != nil || n.Version == 1 {
-		return err
-	}
-	_ = journal.DeleteTo(ctx, id, actor.Epoch{}, n.Version-1) // after a failure, the next deletion covers these events too
-	return nil
+	return latest.Value{Journal: journal, ID: id}.Replace(ctx, n.Version-1, n.Payload, t.sys.Clock().Now())
 }
 
 // replaceNote asks the hosts, one after another, to store a note. Unlike a read, it tries each host only

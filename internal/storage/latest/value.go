@@ -20,7 +20,6 @@ type Value struct {
 // also valid if the error matches persistence.ErrCorrupt, so that a damaged value can be replaced.
 func (v Value) Load(ctx context.Context) (payload []byte, version uint64, err error) {
 	for {
-		// Read the version first, so that Replace fails if the value changes after it has been read.
 		if version, err = v.Journal.HighestSeq(ctx, v.ID); err != nil || version == 0 {
 			return nil, 0, err
 		}
@@ -28,7 +27,7 @@ func (v Value) Load(ctx context.Context) (payload []byte, version uint64, err er
 			if err != nil {
 				return nil, version, err
 			}
-			payload = e.Payload
+			payload, version = e.Payload, e.Seq
 		}
 		if payload != nil {
 			return payload, version, nil
@@ -43,6 +42,7 @@ func (v Value) Load(ctx context.Context) (payload []byte, version uint64, err er
 // Replace stores payload in place of the given version. It fails with persistence.ErrConflict if another
 // node has replaced that version first.
 func (v Value) Replace(ctx context.Context, version uint64, payload []byte, now time.Time) error {
+	// The projections of every release skip events with this name.
 	event := persistence.Event{Seq: version + 1, Name: journals.HandledName, Time: now, Payload: payload}
 	if err := v.Journal.Append(ctx, v.ID, actor.Epoch{}, []persistence.Event{event}); err != nil {
 		return err

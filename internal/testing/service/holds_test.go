@@ -3,7 +3,6 @@ package service_test
 import (
 	"context"
 	"errors"
-	"iter"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -338,16 +337,14 @@ func TestAStateProjectionReceivesTheStatesOfAnEntityThatIsBeingErased(t *testing
 	})
 }
 
-// onlyAccounts is a journal that can't read the records of holds, as a wrapper that decrypts payloads can't.
+// onlyAccounts is a wrapper of a journal that refuses to read the records of holds.
 type onlyAccounts struct{ persistence.Journal }
 
-func (j onlyAccounts) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+func (j onlyAccounts) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	if strings.HasPrefix(id, journals.HoldsPrefix) {
-		return func(yield func(persistence.Event, error) bool) {
-			yield(persistence.Event{}, errors.New("not an account"))
-		}
+		return 0, errors.New("not an account")
 	}
-	return j.Journal.Replay(ctx, id, from, to)
+	return j.Journal.HighestSeq(ctx, id)
 }
 
 func TestAnEntityWhoseJournalIsAWrapperNeedsNoHoldsFromIt(t *testing.T) {
