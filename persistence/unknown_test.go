@@ -428,9 +428,11 @@ func TestARegainedFieldFailsNoRecoveryThatASnapshotAllows(t *testing.T) {
 func TestAStateThatCountsDownToZeroKeepsItsUnknownFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := persistence.NewMemory()
-		lastBills[withTip](t, store, withTip{1, 100})
-		require.Equal(t, 0, lastBills[oldBill](t, store, oldBill{}))
-		require.Equal(t, 100, lastBills[withTip](t, store))
+		lastBills[withTip](t, store, withTip{2, 100})
+		require.Equal(t, 1, lastBills[oldBill](t, store, oldBill{1}))
+		require.Equal(t, 1, lastBills[oldBill](t, store, oldBill{}), "the older release refuses the last step, which looks like a reset")
+		require.Equal(t, 101, lastBills[withTip](t, store))
+		require.Equal(t, 100, lastBills[withTip](t, store, withTip{0, 100}))
 	})
 }
 
