@@ -111,7 +111,7 @@ func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left [
 }
 
 func (w *writer) answerTaken(live []*request, err error) {
-	w.health.failed(err)
+	w.noteFailure(live, err)
 	for _, r := range live {
 		r.Answer(err)
 	}

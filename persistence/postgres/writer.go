@@ -4,11 +4,13 @@ import (
 	"context"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 )
@@ -92,11 +94,21 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 // answer returns err to each caller in batch that is still waiting, and records err in the store's
 // health.
 func (w *writer) answer(batch []*request, err error) {
-	w.health.failed(err)
+	w.noteFailure(batch, err)
 	for _, r := range batch {
 		if r.Take() {
 			r.Answer(err)
 		}
+	}
+}
+
+// noteFailure records in the store's health that batch has failed with err, unless the batch only
+// records the fields of stored types. Every host tries that at its start, even in a program whose user
+// may only read, and such a program would otherwise never become ready.
+func (w *writer) noteFailure(batch []*request, err error) {
+	isRequired := func(r *request) bool { return !strings.HasPrefix(r.Write.id, journals.FieldsPrefix) }
+	if len(batch) == 0 || slices.ContainsFunc(batch, isRequired) {
+		w.health.failed(err)
 	}
 }
 
