@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -24,10 +25,15 @@ type Backend struct {
 type Stores struct {
 	backend  Backend
 	dialects dialects
+	// isUnowned is set if Store.Owner is "none", so that another cluster may be using the store.
+	isUnowned bool
 }
 
 // NewStores returns the Stores for b, whose SQL database is assumed to have a supported dialect.
-func NewStores(b Backend) *Stores { return &Stores{backend: b} }
+// owner is the setting Store.Owner.
+func NewStores(b Backend, owner string) *Stores {
+	return &Stores{backend: b, isUnowned: setting.Trim(owner) == none}
+}
 
 // CheckDialects makes s check the dialect of each pool of st when a component first needs that
 // pool. Call it before the setup function.

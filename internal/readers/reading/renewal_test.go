@@ -87,6 +87,20 @@ func TestAReadRenewsASnapshotThatItSkips(t *testing.T) {
 	}
 }
 
+// A report is a cluster of its own, so an entity that it started would claim the journal of the service.
+func TestANodeThatDoesNotOwnItsStoreRenewsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, store := withSnapshots()
+		var cfg troupetest.Config
+		cfg.Settings.Store.Owner = troupe.None
+		s.node = troupetest.Start(t, s.setup, cfg)
+		storeOutdated(t.Context(), t, store, "a", "t.Tally")
+		s.get(t, "a")
+		require.EqualValues(t, historyLength, s.replayedByGet(t, "a"))
+		require.Zero(t, persistence.StatsOf(s.node.System()).Recoveries)
+	})
+}
+
 func TestReadsStartOneEntityASecond(t *testing.T) {
 	s, store := withSnapshots()
 	s.run(t, func(t *testing.T) {
