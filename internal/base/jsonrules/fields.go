@@ -186,6 +186,12 @@ func (f *Field) Omits(v reflect.Value) bool {
 	return f.JSON.OmitEmpty && isEmpty(v) || f.JSON.OmitZero && isZero(v)
 }
 
+// UsesIsZero reports whether a method of the field's type decides whether it is omitted.
+func (f *Field) UsesIsZero() bool {
+	method := reflect.TypeFor[zeroer]()
+	return f.JSON.OmitZero && (f.Type.Implements(method) || reflect.PointerTo(f.Type).Implements(method))
+}
+
 func isEmpty(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Array, reflect.Map, reflect.Slice, reflect.String:

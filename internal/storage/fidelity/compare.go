@@ -130,8 +130,14 @@ func (w *comparison) compare(p *plan, at string, a, b reflect.Value) {
 	case opaque:
 		same = w.isSameOpaque(a, b)
 	case omitted:
-		if !isBlank(a) {
+		if !isBlank(a, false) {
 			w.found.add(difference{at: at, problem: notStored})
+		}
+	case optional:
+		if p.omits(a) {
+			same = isBlank(a, true)
+		} else if p.elem.traits&w.wanted != 0 {
+			w.compare(p.elem, at, a, b)
 		}
 	case dynamic:
 		w.compareDynamic(p, at, a.Elem(), b.Elem())
@@ -163,7 +169,7 @@ func (w *comparison) isSameOpaque(a, b reflect.Value) bool {
 	if w.level == Exact && a.Kind() != reflect.Func {
 		return reflect.DeepEqual(a.Interface(), b.Interface())
 	}
-	return !b.IsZero() || isBlank(a) || a.Kind() == reflect.Map && a.Len() == 0
+	return !b.IsZero() || isBlank(a, true)
 }
 
 func (w *comparison) compareFields(p *plan, a, b reflect.Value) {

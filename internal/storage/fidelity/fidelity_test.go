@@ -287,3 +287,42 @@ func TestAnAdapterMayRestoreSharingAndCycles(t *testing.T) {
 	require.ErrorContains(t, checker.Compare(nil, fidelity.Adapted, linked(1), linked(2)), "list.Element.Value has another value")
 	require.ErrorContains(t, checker.Compare(nil, fidelity.Adapted, twice(&counter{}), pair[*counter]{&counter{}, &counter{}}), "separate copies")
 }
+
+// price counts as zero even if it has a currency.
+type price struct {
+	Cents    int
+	Currency string
+}
+
+func (p price) IsZero() bool { return p.Cents == 0 }
+
+type omitsZero[T any] struct {
+	Value T `json:",omitzero"`
+}
+
+func TestAValueThatItsIsZeroMethodOmitsIsADifference(t *testing.T) {
+	changes(t, "json", omitsZero[price]{price{0, "EUR"}}, "Value has another value")
+	changes(t, "json", omitsZero[*price]{&price{}}, "Value has another value")
+	changes(t, "json", omitsZero[*time.Time]{&time.Time{}}, "Value has another value")
+	survives(t, "json", omitsZero[price]{}, false)
+	survives(t, "json", omitsZero[price]{price{1, "EUR"}}, false)
+	survives(t, "json", omitsZero[*price]{}, false)
+	survives(t, "json", omitsZero[time.Time]{time.Time{}.In(shopZone)}, false)
+	survives(t, "msgpack", omitsZero[price]{price{0, "EUR"}}, false)
+
+	shared := &price{1, "EUR"}
+	changes(t, "json", twice(omitsZero[*price]{shared}), "Value")
+}
+
+// colours is a set that encodes itself.
+type colours struct{ names map[string]bool }
+
+func (*colours) UnmarshalText([]byte) error { return nil }
+
+func TestAnEmptiedSetThatEncodesItselfMayBecomeZero(t *testing.T) {
+	compare := func(names map[string]bool) error {
+		return new(fidelity.Checker).Compare(nil, fidelity.Adapted, holder[colours]{colours{names}}, holder[colours]{})
+	}
+	require.NoError(t, compare(map[string]bool{}))
+	require.Error(t, compare(map[string]bool{"red": true}))
+}

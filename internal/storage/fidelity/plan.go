@@ -37,11 +37,12 @@ const (
 type form uint8
 
 const (
-	ignored form = iota
-	scalar       // a boolean, a number or a string
-	instant      // a time.Time
-	opaque       // a value whose private parts can't be judged
-	omitted      // a field that the encoding doesn't store
+	ignored  form = iota
+	scalar        // a boolean, a number or a string
+	instant       // a time.Time
+	opaque        // a value whose private parts can't be judged
+	omitted       // a field that the encoding doesn't store
+	optional      // a field that the encoding doesn't store if its IsZero method returns true
 	pointer
 	dynamic // an interface
 	slice
@@ -69,6 +70,7 @@ type plan struct {
 	elem     *plan           // plan for the target of a pointer, or for the elements of a collection
 	elemSize uintptr
 	fields   []field
+	omits    func(reflect.Value) bool // reports whether an optional field is left out; elem is its plan otherwise
 
 	// shareable is set for a pointer or a slice whose targets may have several references.
 	shareable bool
@@ -205,11 +207,24 @@ func (b *planner) addFields(p *plan) {
 		if b.level == Encoded && b.encoding.Omits(f) {
 			examined.plan = &plan{form: omitted, traits: changeable, typ: f.Type}
 		} else {
-			examined.plan = b.plan(f.Type)
+			examined.plan = b.storedField(f)
 			p.hasPrivate = p.hasPrivate || b.level != Encoded && !f.IsExported()
 		}
 		p.fields = append(p.fields, examined)
 	}
+}
+
+// storedField returns the plan for a field that the encoding stores.
+func (b *planner) storedField(f reflect.StructField) *plan {
+	p, omits := b.plan(f.Type), b.encoding.OmitsByMethod(f)
+	// The IsZero method of a type that encodes itself, such as a time, is trusted like its other methods.
+	// But a pointer to such a value would become nil.
+	if omits == nil || p.form == ignored && f.Type.Kind() != reflect.Pointer && b.encoding.IsOpaque(f.Type) {
+		return p
+	}
+	wrapper := &plan{form: optional, traits: changeable, typ: f.Type, elem: p, omits: omits}
+	b.all = append(b.all, wrapper)
+	return wrapper
 }
 
 // isPlain reports whether every map key of type t equals its decoded copy.

@@ -35,7 +35,12 @@ type scan struct {
 func (s *scan) finds(p *plan, v reflect.Value) bool {
 	switch p.form {
 	case omitted:
-		return !isBlank(v)
+		return !isBlank(v, false)
+	case optional:
+		if p.omits(v) {
+			return !isBlank(v, true)
+		}
+		return p.elem.traits&s.wanted != 0 && s.finds(p.elem, v)
 	case dynamic, opaque:
 		return !v.IsNil()
 	case structure:
@@ -88,13 +93,16 @@ func (s *scan) findsInEntries(p *plan, v reflect.Value) bool {
 }
 
 // isBlank reports whether v has no data: whether it is zero, apart from slices that are empty but not nil.
-func isBlank(v reflect.Value) bool {
+// An empty map counts only with orEmptyMap, because a program can add to it, but not to a nil map.
+func isBlank(v reflect.Value, orEmptyMap bool) bool {
 	switch v.Kind() {
+	case reflect.Map:
+		return v.IsNil() || orEmptyMap && v.Len() == 0
 	case reflect.Slice:
 		return v.Len() == 0
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if !isBlank(v.Field(i)) {
+			if !isBlank(v.Field(i), orEmptyMap) {
 				return false
 			}
 		}

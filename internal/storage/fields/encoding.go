@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/jsonrules"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -30,6 +31,18 @@ func (e Encoding) IsOpaque(t reflect.Type) bool {
 // Omits reports whether f, a field of a struct that isn't opaque, is never stored.
 func (e Encoding) Omits(f reflect.StructField) bool {
 	return e.syntax.declare(f).ignored || !f.IsExported() && (!f.Anonymous || dereferenced(f.Type).Kind() != reflect.Struct)
+}
+
+// OmitsByMethod returns a function that reports whether a value of the field f is left out, if the
+// program's own IsZero method decides that. Otherwise it returns nil.
+func (e Encoding) OmitsByMethod(f reflect.StructField) func(reflect.Value) bool {
+	if e.syntax != (jsonText{}) {
+		return nil
+	}
+	if member := jsonrules.FieldOf(f); member.UsesIsZero() {
+		return member.Omits
+	}
+	return nil
 }
 
 // DecodesItself reports whether t has a method with which msgpack or JSON would decode it.
