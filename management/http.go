@@ -98,11 +98,11 @@ func encodeValue(v any) (json.RawMessage, error) {
 }
 
 // encodeState encodes the application value v as JSON. It returns an error if a marshaler fails or
-// panics, or if the result exceeds maxState bytes. If a part of v has an Inspect method, it returns
+// panics, or if the result exceeds maxState bytes. If a part of v may have an Inspect method, it returns
 // the result of [render] instead.
 func encodeState(v any) (text json.RawMessage, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { text, err = nil, fmt.Errorf("as JSON: panic: %v", p.Value) })
-	if inspection.InParts(v) != nil {
+	if inspection.MayBeInParts(v) {
 		text, _ = render(v, maxState)
 		return text, nil
 	}

@@ -3,6 +3,7 @@ package management_test
 import (
 	"encoding/json"
 	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"math"
 	"math/big"
@@ -128,6 +129,8 @@ type (
 	// inspectedCard is hidden by Inspect, and undecidedWallet leaves it to the encoder.
 	inspectedCard   struct{ Number string }
 	undecidedWallet struct{ Card inspectedCard }
+	// optionalCard passes the contents of an unexported field to the encoder.
+	optionalCard struct{ card inspectedCard }
 )
 
 func (*streamedCard) MarshalJSONTo(e *jsontext.Encoder) error {
@@ -139,10 +142,15 @@ func (keyCard) MarshalJSON() ([]byte, error)                  { return []byte(`"
 func (inspectedCard) Inspect() any                            { return "***" }
 func (undecidedWallet) MarshalJSONTo(*jsontext.Encoder) error { return errors.ErrUnsupported }
 
+func (o optionalCard) MarshalJSONTo(e *jsontext.Encoder) error {
+	return jsonv2.MarshalEncode(e, o.card)
+}
+
 func TestRenderingHidesWhatTheRulesOfGo127Hide(t *testing.T) {
 	type payment struct{ Number, Bank string }
 	for want, v := range map[string]any{
 		`["***","***","***"]`: []any{streamedCard{"4711"}, &streamedCard{"4711"}, appendedCard{"4711"}},
+		`["***"]`:             []optionalCard{{inspectedCard{"4711"}}},
 		`{"***":true}`:        map[keyCard]bool{4711: true},
 		`[{"Card":"***"}]`:    []undecidedWallet{{inspectedCard{"4711"}}},
 		`{"Number":"***","Bank":"north"}`: struct {
