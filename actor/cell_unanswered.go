@@ -79,9 +79,15 @@ func (c *cell) withholdsReply(request any) bool {
 	// An entity rebuilds a kept request from its events, with other pointers. So pointers are ignored if
 	// the other fields are enough to tell the request from the current message.
 	isDistinct := !mistakes.IsCurrent(c.msg, request)
-	withholds := c.sys.clock.Now().Before(u.openUntil)
-	for _, s := range u.recent {
-		withholds = withholds || isOwed(s.ask) || mistakes.IsUnchanged(s.request, request) || isDistinct && mistakes.IsCurrent(s.request, request)
+	kept := slices.IndexFunc(u.recent, func(s skippedRequest) bool {
+		return mistakes.IsUnchanged(s.request, request) || isDistinct && mistakes.IsCurrent(s.request, request)
+	})
+	isOpen := c.sys.clock.Now().Before(u.openUntil) || slices.ContainsFunc(u.recent, func(s skippedRequest) bool { return isOwed(s.ask) })
+	withholds := isOpen || kept >= 0
+	// The actor has now answered that request, so it no longer keeps it. Otherwise a handler whose
+	// changes happen to produce that value, as by filling in a default, would stay silent.
+	if kept >= 0 && !isOwed(u.recent[kept].ask) {
+		u.recent = slices.Delete(u.recent, kept, kept+1)
 	}
 	if withholds {
 		u.withheldFrom = c.from

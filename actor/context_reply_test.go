@@ -412,3 +412,18 @@ func TestLateRepliesReachNoLaterAsker(t *testing.T) {
 		})
 	}
 }
+
+func TestAChangeThatProducesASkippedRequestCostsOnlyOneReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, _ := loggedSystem(t)
+		lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+			if m := ctx.Message().(seat); m.Player == "" {
+				m.Player = "guest"
+				actor.Reply(ctx, m, m.Player)
+			}
+		})
+		require.Contains(t, <-askSeat(lobby, "guest"), actor.ErrTimeout.Error())
+		require.Contains(t, <-askSeat(lobby, ""), actor.ErrTimeout.Error(), "it can't be told from a late reply to the first ask")
+		require.Equal(t, "guest", <-askSeat(lobby, ""))
+	})
+}
