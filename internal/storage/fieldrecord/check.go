@@ -83,7 +83,7 @@ func (c *check) attempt(ctx context.Context, steps steps) (err error) {
 		if damage := errors.Join(err, malformed); damage != nil {
 			c.warn(damage, "the record of stored fields is damaged, so renamed fields go unnoticed in this start")
 		}
-		types := c.storedTypes(reg, c.layouts, r)
+		types := c.storedTypes(reg, c.layouts)
 		if steps&compares != 0 {
 			if refusal := errclass.Mark(r.compare(reg, types), errclass.ErrPermanent); refusal != nil {
 				c.refusal.Store(&refusal)
@@ -94,7 +94,7 @@ func (c *check) attempt(ctx context.Context, steps steps) (err error) {
 		if steps&records == 0 || len(types) == 0 {
 			break
 		}
-		r.add(types)
+		r.add(reg, types)
 		if next, _ := json.Marshal(r); !bytes.Equal(next, stored) { // a record consists of strings and numbers
 			failure = value.Replace(ctx, version, next, c.sys.Clock().Now())
 		}

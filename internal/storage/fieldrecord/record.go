@@ -28,6 +28,8 @@ type history struct {
 	// RolledBack is set if the latest start was that of an earlier version. The next release may
 	// then descend from either version, so it is compared with both.
 	RolledBack *fields.Outline `json:"rolledBack,omitempty"`
+	// Rebuildable is set while the type has only been stored in snapshots whose events all exist.
+	Rebuildable bool `json:"rebuildable,omitempty"`
 }
 
 // storedType is a type of the running release that may be in the journal.
@@ -37,6 +39,8 @@ type storedType struct {
 	// holder is the wire name of a type that may hold this one in an interface, or "" if this one is
 	// stored by itself.
 	holder string
+	// isRebuildable is set if this release stores the type only in snapshots, and deletes no events.
+	isRebuildable bool
 }
 
 func digestOf(o fields.Outline) string {
@@ -98,6 +102,10 @@ func (h *history) renamesIn(t storedType) []fields.Rename {
 	if h.RolledBack != nil {
 		renames = append(renames, t.outline.RenamesSince(*h.RolledBack, isJSON)...)
 	}
+	// An entity skips a snapshot that lacks a field, and replays its events, unless the field starts at zero.
+	if h.Rebuildable && t.isRebuildable {
+		renames = slices.DeleteFunc(renames, func(r fields.Rename) bool { return !r.StartsZero })
+	}
 	return renames
 }
 
@@ -113,13 +121,15 @@ func (t storedType) refusal(r fields.Rename) error {
 }
 
 // add notes that a host has started with types.
-func (r record) add(types []storedType) {
+func (r record) add(reg *codec.Registry, types []storedType) {
 	for _, t := range types {
 		h, digest := r[t.Name()], digestOf(t.outline)
 		if h == nil {
-			h = &history{}
+			isNeeded := func(alias *history) bool { return !alias.Rebuildable }
+			h = &history{Rebuildable: !slices.ContainsFunc(r.historiesOf(reg, t.Type), isNeeded)}
 			r[t.Name()] = h
 		}
+		h.Rebuildable = h.Rebuildable && t.isRebuildable
 		switch {
 		case !slices.Contains(h.Known, digest):
 			h.Known = append(h.Known[max(len(h.Known)-maxKnown+1, 0):], digest)

@@ -55,7 +55,7 @@ type adapting interface {
 }
 
 // storedTypes returns the registered types whose payloads s may have to decode, except for Troupe's own.
-func (s Subject) storedTypes(reg *codec.Registry, layouts *fields.Index, recorded record) []storedType {
+func (s Subject) storedTypes(reg *codec.Registry, layouts *fields.Index) []storedType {
 	var others []*codec.Type // the types that aren't known to be stored yet
 	for _, name := range reg.Names() {
 		if t, err := reg.Named(name); err == nil && t.Name() == name && !strings.HasPrefix(name, "troupe.") {
@@ -63,30 +63,27 @@ func (s Subject) storedTypes(reg *codec.Registry, layouts *fields.Index, recorde
 		}
 	}
 	var found []storedType
-	take := func(holder string, isStored func(*codec.Type) bool) {
-		others = slices.DeleteFunc(others, func(t *codec.Type) bool {
-			stored := isStored(t)
-			if stored {
-				found = append(found, storedType{Type: t, holder: holder})
+	// take moves the types that isStored selects to found, together with those that their interfaces may hold.
+	var take func(like storedType, isStored func(*codec.Type) bool)
+	take = func(like storedType, isStored func(*codec.Type) bool) {
+		selected := slices.DeleteFunc(slices.Clone(others), func(t *codec.Type) bool { return !isStored(t) })
+		others = slices.DeleteFunc(others, isStored)
+		for _, t := range selected {
+			outline, interfaces := layouts.Outline(reg, t.Name())
+			found = append(found, storedType{t, outline, like.holder, like.isRebuildable})
+			for _, held := range interfaces {
+				take(storedType{holder: t.Name(), isRebuildable: like.isRebuildable}, fits(held))
 			}
-			return stored
-		})
+		}
 	}
 	adapters := persistence.New[any, any, any](nil, s.Config).(adapting)
-	take("", func(t *codec.Type) bool {
-		if isAdapted, isDropped := adapters.Treatment(t); isAdapted {
-			return !isDropped
-		}
-		// A snapshot that lacks a field is rebuilt from the events, unless some release has deleted them.
-		needsSnapshots := s.Config.DeleteEvents || len(recorded.historiesOf(reg, t)) > 0
-		return t.GoType().AssignableTo(s.Event) || t.GoType().AssignableTo(s.State) && needsSnapshots
-	})
-	for i := 0; i < len(found); i++ { // found grows meanwhile
-		var interfaces []reflect.Type
-		found[i].outline, interfaces = layouts.Outline(reg, found[i].Name())
-		for _, held := range interfaces {
-			take(found[i].Name(), func(t *codec.Type) bool { return t.GoType().AssignableTo(held) })
-		}
-	}
+	others = slices.DeleteFunc(others, func(t *codec.Type) bool { _, isDropped := adapters.Treatment(t); return isDropped })
+	take(storedType{}, func(t *codec.Type) bool { isAdapted, _ := adapters.Treatment(t); return isAdapted || fits(s.Event)(t) })
+	take(storedType{isRebuildable: !s.Config.DeleteEvents}, fits(s.State))
 	return slices.DeleteFunc(found, func(t storedType) bool { return len(t.outline.Structs) == 0 })
+}
+
+// fits returns a function that reports whether a variable of the type target can hold a registered type.
+func fits(target reflect.Type) func(*codec.Type) bool {
+	return func(t *codec.Type) bool { return t.GoType().AssignableTo(target) }
 }

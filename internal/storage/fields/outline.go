@@ -42,6 +42,9 @@ type OutlineField struct {
 	// number of the struct that is the key of such a map. They are 0 if there is none.
 	Struct int `json:"struct,omitempty"`
 	Key    int `json:"key,omitempty"`
+
+	// These options of the field's tags matter only in the running release, so they aren't stored.
+	startsZero, caseStrict bool
 }
 
 // Outline describes the type with the given wire name. It also returns the interface types among the
@@ -110,7 +113,8 @@ func (o *outliner) number(l *layout) int {
 // storedField is a field that a payload has under its name.
 type storedField struct {
 	*field
-	aliases []string
+	aliases    []string
+	startsZero bool // like field.startsZero, but also set by the tag of an inlined struct around it
 }
 
 // storedFields returns the fields of the struct l, with those of an inlined struct in its place. The
@@ -128,11 +132,14 @@ func (o *outliner) storedFields(l *layout, around []*layout) (all []storedField)
 		if f.promoted {
 			continue
 		}
-		added := []storedField{{f, aliasesOf(l, f)}}
+		added := []storedField{{f, aliasesOf(l, f), f.startsZero}}
 		if isInlined(f) {
 			// If a name is in use, JSON omits that field, and msgpack stores the struct under its own name.
 			if inner := o.storedFields(f.layout, around); o.syntax == (jsonText{}) || !slices.ContainsFunc(inner, isTaken) {
 				added = slices.DeleteFunc(inner, isTaken)
+				for i := range added {
+					added[i].startsZero = added[i].startsZero || f.startsZero
+				}
 			}
 		}
 		for _, one := range added {
@@ -153,6 +160,7 @@ func (o *outliner) namedFields(l *layout, stored []storedField) (s OutlineStruct
 	for _, f := range stored {
 		described := o.field(f.name, f.layout)
 		described.Aliases = append(described.Aliases, f.aliases...)
+		described.startsZero, described.caseStrict = f.startsZero, f.caseStrict
 		s.Fields = append(s.Fields, described)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.fields)) {
@@ -190,6 +198,9 @@ func kindName(t reflect.Type) string {
 type Rename struct {
 	Within       string // path from the whole value to the struct, with a dot after each name
 	Lost, Gained string // stored names
+	// StartsZero is set if the gained field has the tag `troupe:"startsZero"`, so that a snapshot without
+	// it would be used as it is.
+	StartsZero bool
 }
 
 // RenamesSince compares o with an earlier outline of its type, and returns the fields that may have been
@@ -225,8 +236,10 @@ func (s *renameSearch) compareStructs(wasNumber, nowNumber int, within string) {
 	was, now := s.was.Structs[wasNumber-1], s.now.Structs[nowNumber-1]
 	gained := s.unknownTo(was, now.Fields)
 	for _, lost := range s.unknownTo(now, was.Fields) {
-		if at := slices.IndexFunc(gained, func(f OutlineField) bool { return f.Kind == lost.Kind }); at >= 0 {
-			s.found = append(s.found, Rename{within, lost.Name, gained[at].Name})
+		similar := slices.DeleteFunc(slices.Clone(gained), func(f OutlineField) bool { return f.Kind != lost.Kind })
+		if len(similar) > 0 {
+			f := similar[max(slices.IndexFunc(similar, func(f OutlineField) bool { return f.startsZero }), 0)]
+			s.found = append(s.found, Rename{within, lost.Name, f.Name, f.startsZero})
 		}
 	}
 	for _, f := range now.Fields {
@@ -249,7 +262,8 @@ func (s *renameSearch) counterpart(other OutlineStruct, f OutlineField) int {
 		return at
 	}
 	return slices.IndexFunc(other.Fields, func(g OutlineField) bool {
-		return s.ignoresCase && strings.EqualFold(g.Name, f.Name) || s.includes(g.Aliases, f.Name) || s.includes(f.Aliases, g.Name)
+		ignoresCase := s.ignoresCase && !f.caseStrict && !g.caseStrict
+		return ignoresCase && strings.EqualFold(g.Name, f.Name) || s.includes(g.Aliases, f.Name) || s.includes(f.Aliases, g.Name)
 	})
 }
 

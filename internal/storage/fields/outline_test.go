@@ -43,6 +43,9 @@ func TestRenamesSince(t *testing.T) {
 		cents  struct {
 			Cents int `msgpack:"cents" json:"cents"`
 		}
+		strict struct {
+			Cents int `json:"cents,case:strict"`
+		}
 		tagged struct {
 			Amount int `msgpack:"Cents" json:"Cents"`
 		}
@@ -122,6 +125,7 @@ func TestRenamesSince(t *testing.T) {
 	t.Run("below an alias", renameCase[struct{ Lines []Cents }, movedLines](false, "Items.", "Cents", "Amount"))
 	t.Run("stored by position", renameCase[oldPair, newPair](false))
 	t.Run("another case in msgpack", renameCase[Cents, cents](false, "", "Cents", "cents"))
+	t.Run("another case that must match", renameCase[Cents, strict](true, "", "Cents", "cents"))
 	t.Run("another case in JSON", renameCase[Cents, cents](true))
 }
 

@@ -33,6 +33,9 @@ type (
 	inTag    struct {
 		Amount int `msgpack:"Cents"`
 	}
+	startsZero struct {
+		Amount int `troupe:"startsZero"`
+	}
 	withTip         struct{ Cents, Tip int }
 	withFee         struct{ Cents, Fee int }
 	withDeclaredFee struct {
@@ -223,6 +226,8 @@ func TestAReleaseThatRenamesAStoredFieldDoesNotStart(t *testing.T) {
 		"read by an adapter":   {[]program{adapted[inCents]()}, adapted[inAmount](), renamedCents},
 		"the only snapshots":   {[]program{snapshots[inCents](true)}, snapshots[inAmount](true), renamedCents},
 		"after DeleteEvents":   {[]program{snapshots[inCents](true)}, snapshots[inAmount](false), renamedCents},
+		"with DeleteEvents":    {[]program{snapshots[inCents](false)}, snapshots[inAmount](true), renamedCents},
+		"it starts at zero":    {[]program{snapshots[inCents](false)}, snapshots[startsZero](false), renamedCents},
 		"after a rollback":     {[]program{events[withTip], events[inCents], events[withTip]}, events[withFee], "`removed:\"Tip\"`"},
 		"the remedy for names": {[]program{events[inCents]}, events[inAmount], "`msgpack:\"Cents\"`"},
 
