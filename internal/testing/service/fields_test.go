@@ -444,3 +444,17 @@ func TestTheTestKitsNoticeARenamedField(t *testing.T) {
 		})
 	})
 }
+
+// Commit 0949db5b2 stores this entry for a state without DeleteEvents.
+func TestTheStoredFormatOfARebuildableState(t *testing.T) {
+	const stored = `{"till.Till.v1":{"known":["3242d2ba1b679c86"],"newest":{"root":{"kind":"struct","struct":1},` +
+		`"structs":[{"fields":[{"name":"Cents","kind":"number"}]}]},"rebuildable":true}}`
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		record := persistence.Event{Seq: 1, Name: journals.HandledName, Time: time.Now(), Payload: []byte(stored)}
+		require.NoError(t, store.Append(t.Context(), journals.FieldsPrefix+"till", actor.Epoch{}, []persistence.Event{record}))
+		_, err := pay(t, store, snapshots[inAmount](true))
+		require.ErrorContains(t, err, renamedCents)
+		requireSum(t, 1, store, snapshots[inAmount](false))
+	})
+}
