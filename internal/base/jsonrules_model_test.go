@@ -46,14 +46,17 @@ func (mixedText) MarshalText() ([]byte, error)          { return []byte("Marshal
 type (
 	evenIsZero int
 	lowerCase  struct{ A, D int }
-	lowerInt   int
+	//lint:ignore U1000 only reflection reads it
+	lowerInt int
 	// embedsUnexported promotes the fields of one unexported struct, and names another.
 	embedsUnexported struct {
 		lowerCase
+		//lint:ignore U1000 only reflection reads it
 		lowerInt
 		embedsItself `json:"B"`
 	}
 	embedsItself struct {
+		//lint:ignore U1000 only reflection reads it
 		*embedsItself
 		C int
 	}

@@ -23,6 +23,7 @@ type (
 		persistence.Effects[notepad, int]
 	}
 	indexed struct {
+		//lint:ignore U1000 only reflection reads it
 		index map[int]bool `msgpack:"-"`
 	}
 	indexes struct {

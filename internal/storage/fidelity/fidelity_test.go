@@ -30,7 +30,8 @@ type (
 		Secret string `json:"-"`
 	}
 	withLock struct {
-		N  int
+		N int
+		//lint:ignore U1000 only reflection reads it
 		mu sync.RWMutex `msgpack:"-" json:"-"`
 	}
 	// rebuilt decodes itself, and so may restore its cache.
