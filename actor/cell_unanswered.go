@@ -27,7 +27,7 @@ type unanswered struct {
 }
 
 // skippedRequest is an unanswered request. It is remembered beyond the end of its ask, because the
-// actor doesn't notice that end, and may still answer.
+// actor doesn't notice that end, and may still answer, even several times.
 type skippedRequest struct {
 	request any
 	ask     *process // the ask, if replies are withheld while it is open; otherwise nil
@@ -79,15 +79,9 @@ func (c *cell) withholdsReply(request any) bool {
 	// An entity rebuilds a kept request from its events, with other pointers. So pointers are ignored if
 	// the other fields are enough to tell the request from the current message.
 	isDistinct := !mistakes.IsCurrent(c.msg, request)
-	kept := slices.IndexFunc(u.recent, func(s skippedRequest) bool {
-		return mistakes.IsUnchanged(s.request, request) || isDistinct && mistakes.IsCurrent(s.request, request)
-	})
-	isOpen := c.sys.clock.Now().Before(u.openUntil) || slices.ContainsFunc(u.recent, func(s skippedRequest) bool { return isOwed(s.ask) })
-	withholds := isOpen || kept >= 0
-	// The actor has now answered that request, so it no longer keeps it. Otherwise a handler whose
-	// changes happen to produce that value, as by filling in a default, would stay silent.
-	if kept >= 0 && !isOwed(u.recent[kept].ask) {
-		u.recent = slices.Delete(u.recent, kept, kept+1)
+	withholds := c.sys.clock.Now().Before(u.openUntil)
+	for _, s := range u.recent {
+		withholds = withholds || isOwed(s.ask) || mistakes.IsUnchanged(s.request, request) || isDistinct && mistakes.IsCurrent(s.request, request)
 	}
 	if withholds {
 		u.withheldFrom = c.from

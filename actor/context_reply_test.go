@@ -413,17 +413,24 @@ func TestLateRepliesReachNoLaterAsker(t *testing.T) {
 	}
 }
 
-func TestAChangeThatProducesASkippedRequestCostsOnlyOneReply(t *testing.T) {
+func TestRepeatedRepliesToAKeptRequestReachNoLaterAsker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, _ := loggedSystem(t)
+		var watchers []seat
 		lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
-			if m := ctx.Message().(seat); m.Player == "" {
-				m.Player = "guest"
-				actor.Reply(ctx, m, m.Player)
+			m := ctx.Message().(seat)
+			if m.Player == "watcher" {
+				watchers = append(watchers, m)
+				return
 			}
+			for _, kept := range watchers {
+				actor.Reply(ctx, kept, kept.Player)
+			}
+			actor.Reply(ctx, m, m.Player)
 		})
-		require.Contains(t, <-askSeat(lobby, "guest"), actor.ErrTimeout.Error())
-		require.Contains(t, <-askSeat(lobby, ""), actor.ErrTimeout.Error(), "it can't be told from a late reply to the first ask")
-		require.Equal(t, "guest", <-askSeat(lobby, ""))
+		require.Contains(t, <-askSeat(lobby, "watcher"), actor.ErrTimeout.Error())
+		for _, player := range []string{"ada", "bert", "cleo"} {
+			require.Equal(t, player, <-askSeat(lobby, player))
+		}
 	})
 }
