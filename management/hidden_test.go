@@ -128,6 +128,16 @@ func TestInspectAppliesToTheStateOfASaga(t *testing.T) {
 	})
 }
 
+func TestInspectAppliesWithinAWrapperInTheStateOfASaga(t *testing.T) {
+	type order struct{ Card optionalCard }
+	journal := persistence.NewMemory()
+	inClusterWith(t, management.Config{Token: token, Journal: journal}, func(t *testing.T, nodes []*node) {
+		orders := startSleeping[order](t, nodes[0], journal, "order")
+		require.NoError(t, orders.Begin(t.Context(), "1", order{optionalCard{inspectedCard{"4711"}}}))
+		require.JSONEq(t, `{"Card":"***"}`, string(get[adminapi.SagaDetails](nodes[0], "/api/v1/sagas/order/1").State))
+	})
+}
+
 func TestEventsWhoseErasureIsPostponedAreNotShown(t *testing.T) {
 	inDispatch(t, func(t *testing.T, nodes []*node, d *outboxtest.Dispatch, journal *persistence.Memory) {
 		for _, n := range nodes {

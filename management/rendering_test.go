@@ -146,6 +146,10 @@ func (o optionalCard) MarshalJSONTo(e *jsontext.Encoder) error {
 	return jsonv2.MarshalEncode(e, o.card)
 }
 
+func (o *optionalCard) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return jsonv2.UnmarshalDecode(d, &o.card)
+}
+
 func TestRenderingHidesWhatTheRulesOfGo127Hide(t *testing.T) {
 	type payment struct{ Number, Bank string }
 	for want, v := range map[string]any{

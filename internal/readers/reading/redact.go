@@ -66,7 +66,7 @@ func (k Redactor) Event(scope codec.Scope, e persistence.Event) (shown any, ok b
 	if isState && inspection.MayHide(k.State) {
 		states, err := k.Adapters.Decode(scope, e)
 		converted := err == nil && len(states) == 1 && k.isState(states[0])
-		if converted && (k.Hides() || inspection.InParts(states[0]) != nil || inspection.HasMethod(reflect.TypeOf(states[0]))) {
+		if converted && (k.Hides() || inspection.MayBeInParts(states[0]) || inspection.HasMethod(reflect.TypeOf(states[0]))) {
 			shown, err = inspection.ApplyAll(states[0])
 			return shown, err == nil, err
 		}
