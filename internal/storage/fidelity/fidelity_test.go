@@ -297,6 +297,19 @@ type price struct {
 
 func (p price) IsZero() bool { return p.Cents == 0 }
 
+// writtenPrice encodes itself, and doesn't store its scale.
+type writtenPrice struct {
+	price
+	scale int
+}
+
+func (p writtenPrice) MarshalText() ([]byte, error) { return []byte(p.Currency), nil }
+
+func (p *writtenPrice) UnmarshalText(text []byte) error {
+	p.Currency = string(text)
+	return nil
+}
+
 type omitsZero[T any] struct {
 	Value T `json:",omitzero"`
 }
@@ -305,6 +318,8 @@ func TestAValueThatItsIsZeroMethodOmitsIsADifference(t *testing.T) {
 	changes(t, "json", omitsZero[price]{price{0, "EUR"}}, "Value has another value")
 	changes(t, "json", omitsZero[*price]{&price{}}, "Value has another value")
 	changes(t, "json", omitsZero[*time.Time]{&time.Time{}}, "Value has another value")
+	changes(t, "json", omitsZero[writtenPrice]{writtenPrice{price: price{0, "EUR"}}}, "Value has another value")
+	survives(t, "json", omitsZero[writtenPrice]{writtenPrice{scale: 2}}, false)
 	survives(t, "json", omitsZero[price]{}, false)
 	survives(t, "json", omitsZero[price]{price{1, "EUR"}}, false)
 	survives(t, "json", omitsZero[*price]{}, false)

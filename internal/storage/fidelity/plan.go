@@ -217,9 +217,7 @@ func (b *planner) addFields(p *plan) {
 // storedField returns the plan for a field that the encoding stores.
 func (b *planner) storedField(f reflect.StructField) *plan {
 	p, omits := b.plan(f.Type), b.encoding.OmitsByMethod(f)
-	// The IsZero method of a type that encodes itself, such as a time, is trusted like its other methods.
-	// But a pointer to such a value would become nil.
-	if omits == nil || p.form == ignored && f.Type.Kind() != reflect.Pointer && b.encoding.IsOpaque(f.Type) {
+	if omits == nil {
 		return p
 	}
 	wrapper := &plan{form: optional, traits: changeable, typ: f.Type, elem: p, omits: omits}

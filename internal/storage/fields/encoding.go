@@ -1,7 +1,10 @@
 package fields
 
 import (
+	"bytes"
+	"encoding/json"
 	"reflect"
+	"time"
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/jsonrules"
@@ -34,15 +37,29 @@ func (e Encoding) Omits(f reflect.StructField) bool {
 }
 
 // OmitsByMethod returns a function that reports whether a value of the field f is left out, if the
-// program's own IsZero method decides that. Otherwise it returns nil.
+// program's own IsZero method decides that. Otherwise it returns nil. A value that encodes itself counts
+// as stored if the zero value has the same JSON, and a time always does, because only its zone can differ.
 func (e Encoding) OmitsByMethod(f reflect.StructField) func(reflect.Value) bool {
-	if e.syntax != (jsonText{}) {
+	if e.syntax != (jsonText{}) || f.Type == reflect.TypeFor[time.Time]() {
 		return nil
 	}
-	if member := jsonrules.FieldOf(f); member.UsesIsZero() {
+	member := jsonrules.FieldOf(f)
+	switch {
+	case !member.UsesIsZero():
+		return nil
+	case !e.IsOpaque(f.Type):
 		return member.Omits
 	}
-	return nil
+	return func(v reflect.Value) bool { return member.Omits(v) && !v.IsZero() && !isWrittenAsZero(v) }
+}
+
+// isWrittenAsZero reports whether v has the JSON of its type's zero value. The encoder has omitted both, so
+// the program's marshaler may not expect them.
+func isWrittenAsZero(v reflect.Value) (same bool) {
+	defer func() { same = recover() == nil && same }()
+	written, err := json.Marshal(jsonrules.PointerTo(v.Interface()))
+	zero, zeroErr := json.Marshal(reflect.New(v.Type()).Interface())
+	return err == nil && zeroErr == nil && bytes.Equal(written, zero)
 }
 
 // DecodesItself reports whether t has a method with which msgpack or JSON would decode it.
