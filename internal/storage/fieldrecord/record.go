@@ -63,13 +63,11 @@ func decodeRecord(payload []byte) (record, error) {
 	return r, nil
 }
 
-// historiesOf returns the history of t. If t has a new wire name, it returns those of its aliases.
+// historiesOf returns the histories of the wire name and the aliases of t, because t decodes the payloads
+// of all those names.
 func (r record) historiesOf(reg *codec.Registry, t *codec.Type) (found []*history) {
-	if h := r[t.Name()]; h != nil {
-		return []*history{h}
-	}
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		if aliased, err := reg.Named(name); err == nil && aliased == t {
+		if named, err := reg.Named(name); err == nil && named == t {
 			found = append(found, r[name])
 		}
 	}
@@ -123,21 +121,24 @@ func (t storedType) refusal(r fields.Rename) error {
 // add notes that a host has started with types.
 func (r record) add(reg *codec.Registry, types []storedType) {
 	for _, t := range types {
-		h, digest := r[t.Name()], digestOf(t.outline)
-		if h == nil {
-			isNeeded := func(alias *history) bool { return !alias.Rebuildable }
-			h = &history{Rebuildable: !slices.ContainsFunc(r.historiesOf(reg, t.Type), isNeeded)}
-			r[t.Name()] = h
+		if r[t.Name()] == nil {
+			r[t.Name()] = &history{Rebuildable: true}
 		}
-		h.Rebuildable = h.Rebuildable && t.isRebuildable
-		switch {
-		case !slices.Contains(h.Known, digest):
-			h.Known = append(h.Known[max(len(h.Known)-maxKnown+1, 0):], digest)
-			h.Newest, h.RolledBack = t.outline, nil
-		case digest == digestOf(h.Newest):
-			h.RolledBack = nil
-		default:
-			h.RolledBack = &t.outline
+		for _, h := range r.historiesOf(reg, t.Type) {
+			h.add(t)
 		}
+	}
+}
+
+func (h *history) add(t storedType) {
+	h.Rebuildable = h.Rebuildable && t.isRebuildable
+	switch digest := digestOf(t.outline); {
+	case !slices.Contains(h.Known, digest):
+		h.Known = append(h.Known[max(len(h.Known)-maxKnown+1, 0):], digest)
+		h.Newest, h.RolledBack = t.outline, nil
+	case digest == digestOf(h.Newest):
+		h.RolledBack = nil
+	default:
+		h.RolledBack = &t.outline
 	}
 }

@@ -139,6 +139,16 @@ func underNewName[E any](n *troupe.Node) (actor.Ref[Pay], error) {
 	return refOf(troupe.EventSourced(n, "till", tills[Account, E]{}))
 }
 
+// convertedFrom is a program whose events have a new wire name, with an adapter for those of the old one.
+func convertedFrom[Old, E any](n *troupe.Node) (actor.Ref[Pay], error) {
+	registerPaid[Old](n)
+	troupe.MustSucceed(n.Register(troupe.Named[E]("till.Payment.v1")))
+	var cfg troupe.EntityConfig[Account, Pay]
+	cfg.Persistence.Adapters = troupe.Must(persistence.NewAdapters(n.System().Registry(),
+		persistence.FromJournal("till.Paid.v1", func(old Old) []E { return []E{holding[E](centsOf(old))} })))
+	return refOf(troupe.EventSourced(n, "till", tills[Account, E]{}, cfg))
+}
+
 // tillJournal is a journal whose record of fields can have faults.
 type tillJournal struct {
 	persistence.Store
@@ -217,19 +227,20 @@ func TestAReleaseThatRenamesAStoredFieldDoesNotStart(t *testing.T) {
 		next    program
 		refusal string // empty if the release starts
 	}{
-		"an event":             {[]program{events[inCents]}, events[inAmount], renamedCents},
-		"a durable state":      {[]program{states[inCents]}, states[inAmount], renamedCents},
-		"a singleton":          {[]program{singletonEvents[inCents]}, singletonEvents[inAmount], renamedCents},
-		"registered last":      {[]program{eventsRegisteredLast[inCents]}, eventsRegisteredLast[inAmount], renamedCents},
-		"under a new name":     {[]program{events[inCents]}, underNewName[inAmount], renamedCents},
-		"in an interface":      {[]program{inInterface[inCents]}, inInterface[inAmount], "an interface in till.Paid.v1 may hold, " + renamedCents},
-		"read by an adapter":   {[]program{adapted[inCents]()}, adapted[inAmount](), renamedCents},
-		"the only snapshots":   {[]program{snapshots[inCents](true)}, snapshots[inAmount](true), renamedCents},
-		"after DeleteEvents":   {[]program{snapshots[inCents](true)}, snapshots[inAmount](false), renamedCents},
-		"with DeleteEvents":    {[]program{snapshots[inCents](false)}, snapshots[inAmount](true), renamedCents},
-		"it starts at zero":    {[]program{snapshots[inCents](false)}, snapshots[startsZero](false), renamedCents},
-		"after a rollback":     {[]program{events[withTip], events[inCents], events[withTip]}, events[withFee], "`removed:\"Tip\"`"},
-		"the remedy for names": {[]program{events[inCents]}, events[inAmount], "`msgpack:\"Cents\"`"},
+		"an event":                {[]program{events[inCents]}, events[inAmount], renamedCents},
+		"a durable state":         {[]program{states[inCents]}, states[inAmount], renamedCents},
+		"a singleton":             {[]program{singletonEvents[inCents]}, singletonEvents[inAmount], renamedCents},
+		"registered last":         {[]program{eventsRegisteredLast[inCents]}, eventsRegisteredLast[inAmount], renamedCents},
+		"under a new name":        {[]program{events[inCents]}, underNewName[inAmount], renamedCents},
+		"an alias for an adapter": {[]program{events[inCents], convertedFrom[inCents, inAmount]}, underNewName[inAmount], renamedCents},
+		"in an interface":         {[]program{inInterface[inCents]}, inInterface[inAmount], "an interface in till.Paid.v1 may hold, " + renamedCents},
+		"read by an adapter":      {[]program{adapted[inCents]()}, adapted[inAmount](), renamedCents},
+		"the only snapshots":      {[]program{snapshots[inCents](true)}, snapshots[inAmount](true), renamedCents},
+		"after DeleteEvents":      {[]program{snapshots[inCents](true)}, snapshots[inAmount](false), renamedCents},
+		"with DeleteEvents":       {[]program{snapshots[inCents](false)}, snapshots[inAmount](true), renamedCents},
+		"it starts at zero":       {[]program{snapshots[inCents](false)}, snapshots[startsZero](false), renamedCents},
+		"after a rollback":        {[]program{events[withTip], events[inCents], events[withTip]}, events[withFee], "`removed:\"Tip\"`"},
+		"the remedy for names":    {[]program{events[inCents]}, events[inAmount], "`msgpack:\"Cents\"`"},
 
 		"the old name in a tag":     {[]program{events[inCents]}, events[inTag], ""},
 		"a declared replacement":    {[]program{events[withTip]}, events[withDeclaredFee], ""},
