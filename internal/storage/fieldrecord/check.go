@@ -69,6 +69,11 @@ const (
 func (c *check) attempt(ctx context.Context, steps steps) (err error) {
 	defer contain.PanicAs(&err) // the journal may be the program's own
 	value, reg := latest.Value{Journal: c.Config.Journal, ID: c.recordID()}, c.sys.Registry()
+	types := c.storedTypes(reg, c.layouts)
+	if len(types) == 0 { // as with Troupe's own entities, or events that encode themselves
+		c.conclude(steps, nil)
+		return nil
+	}
 	var failure error
 	for range maxConflicts {
 		stored, version, err := value.Load(ctx)
@@ -83,7 +88,6 @@ func (c *check) attempt(ctx context.Context, steps steps) (err error) {
 		if damage := errors.Join(err, malformed); damage != nil {
 			c.warn(damage, "the record of stored fields is damaged, so renamed fields go unnoticed in this start")
 		}
-		types := c.storedTypes(reg, c.layouts)
 		if steps&compares != 0 {
 			if refusal := errclass.Mark(r.compare(reg, types), errclass.ErrPermanent); refusal != nil {
 				c.refusal.Store(&refusal)
@@ -91,7 +95,7 @@ func (c *check) attempt(ctx context.Context, steps steps) (err error) {
 			}
 		}
 		failure = nil
-		if steps&records == 0 || len(types) == 0 {
+		if steps&records == 0 {
 			break
 		}
 		r.add(reg, types)
