@@ -38,6 +38,9 @@
 //     about 200 ms on announcing its work to other members, so that a normal recovery stays fast.
 //     On a slow network, a harmful message far back in a backlog can therefore crash a third host
 //     before it is delayed.
+//   - An attempt begins once two members have its announcement. If the crash loses the copy for the
+//     member that takes the work over, and that happens before the crashed member is downed, the item
+//     crashes that member too.
 //   - With a short Deadline, a harmful saga step can crash four hosts in quick succession.
 //   - A node announces at most 16,384 work items in progress to the other members at a time, and
 //     remembers at most 16,384 items that are blamed for crashes.

@@ -36,6 +36,11 @@ func eachWorkload(t *testing.T, script func(s *service, load workload)) {
 		for name, proof := range map[string]bool{"no proof": false, "proof": true} {
 			t.Run(load.name+"/"+name, func(t *testing.T) {
 				simtest.Run(t, 1, func(w *simtest.World) {
+					// With varying latencies, a crash can overtake the announcement to the next host. That
+					// costs one more host, as package crashloop documents, and these tests count the crashes.
+					swarm := w.Swarm()
+					swarm.LatencyTail = 0
+					w.SetSwarm(swarm)
 					s := start(w, load, withProof(proof))
 					s.send("first")
 					s.awaitDone("first", 30*time.Second)
