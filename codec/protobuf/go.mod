@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109200400-73075a6a52af
+	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -7,7 +7,7 @@ require (
 	github.com/dustin/go-humanize v1.1.0
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109200400-73075a6a52af
+	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
 	go.uber.org/goleak v1.3.0
 	golang.org/x/sync v0.25.0
 )

@@ -7,7 +7,7 @@ replace github.com/troupe-go/troupe => ../..
 require (
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109200400-73075a6a52af
+	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
 	go.opentelemetry.io/contrib/exporters/autoexport v0.73.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.73.0
 	go.opentelemetry.io/otel v1.48.0

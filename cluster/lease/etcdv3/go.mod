@@ -6,7 +6,7 @@ replace github.com/troupe-go/troupe => ../../..
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109200400-73075a6a52af
+	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
 	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.uber.org/goleak v1.3.0
