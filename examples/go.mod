@@ -13,13 +13,13 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270109200400-73075a6a52af
-	github.com/troupe-go/troupe/httpapi v0.0.0-20270109200444-bc9dce4fa083
-	github.com/troupe-go/troupe/kafka v0.0.0-20270109200444-bc9dce4fa083
-	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270109200444-bc9dce4fa083
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270109200444-bc9dce4fa083
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270109200444-bc9dce4fa083
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270109200444-bc9dce4fa083
+	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/kafka v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270110075424-9915505b735e
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
