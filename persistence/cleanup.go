@@ -119,6 +119,24 @@ func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(co
 	})
 }
 
+// cleanUpDetached runs a deletion of states that belongs to no actor. It counts as an orphan from its start, and
+// is omitted if there are too many, because the next deletion covers the same states.
+func (s *storage) cleanUpDetached(work func(context.Context) (any, error)) {
+	all := &s.counts.cleanUps
+	job := &cleanUpJob{Context: ending.New(), key: cleanUpKey{id: s.cfg.ID, kind: historyCleanUp}}
+	end := all.begin(job)
+	if !all.adopt(job) {
+		end()
+		return
+	}
+	s.sys.Executor().Go(func() {
+		defer end()
+		if _, err := work(job); err != nil {
+			s.sys.Log().Debug().Str("id", s.cfg.ID).Err(err).Msg("earlier states not deleted")
+		}
+	})
+}
+
 // begin counts job as running until end is called, and cancels it if the system stops before.
 func (all *cleanUps) begin(job *cleanUpJob) (end func()) {
 	all.setUp.Do(func() {

@@ -109,6 +109,8 @@ package persistence
 // state). A recovery rebuilds their data. A cursor reuses the recovery code to read an entity's
 // state without claiming its id.
 //
+// saved.go stores the states of ordinary entities with troupe.InDatabase, in the format of a durable state.
+//
 // window.go holds the remembered commands, with a limit for each class of sender. steps.go tells a
 // redelivery from another command that carries the same delivery, and gaps.go from one that later
 // deliveries have overtaken.

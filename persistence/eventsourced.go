@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
@@ -118,6 +119,11 @@ func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
 // NewCursor implements [states.Persistent].
 func (a *eventSourced[S, C, E]) NewCursor(sys *actor.System) states.Cursor {
 	return a.entity.store.newCursor(sys)
+}
+
+// SavedStates returns the store for troupe.InDatabase. initial returns the state from an entity's factory.
+func (a *eventSourced[S, C, E]) SavedStates(sys *actor.System, initial func(entityID string) warm.State) warm.Store {
+	return a.entity.store.newSavedStates(sys, initial)
 }
 
 // CheckSnapshotType implements [states.SnapshotChecker].

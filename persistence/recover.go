@@ -111,7 +111,11 @@ func (t *recoveryTask) recover() (*recovered, error) {
 			return nil, err
 		}
 	}
-	return t.store.rebuild(t.limit, highest)
+	r, err := t.store.rebuild(t.limit, highest)
+	if r == nil {
+		return nil, err
+	}
+	return &r.recovered, err
 }
 
 // beginStep starts a new recovery timeout. It is called after each wait for a permit, so that the
@@ -169,17 +173,17 @@ func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 
 // rebuild recovers the state up to the sequence number highest, and completes any unfinished
 // erasure.
-func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
+func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovery, error) {
 	if err := s.checkFields(l, !s.readOnly()); err != nil {
 		return nil, err
 	}
 	r := newRecovery(s, l, highest)
 	err := r.restore()
 	if err != nil {
-		return &r.recovered, err
+		return r, err
 	}
 	if r.positions.hasSent() {
 		s.becomeSender() // must precede the erasure, which could delete undelivered messages
 	}
-	return &r.recovered, r.completeErasure()
+	return r, r.completeErasure()
 }

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -125,14 +126,20 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if !isRepeated {
 		initial = func() []byte { return w.encodedInitial(name) }
 	}
-	merged, dropped, err := w.original.KeepOrRefuse(w.store.sys.Scope(), name, payload, PayloadMax, initial)
+	merged, dropped, err := w.store.withUnknown(w.original, name, payload, initial)
+	w.store.logFields(ctx, zerolog.WarnLevel, dropped, droppedMessage)
+	return merged, err
+}
+
+// withUnknown is [fields.Original.KeepOrRefuse], with the journal's size limit and the error for a command.
+func (s *storage) withUnknown(original *fields.Original, name string, payload []byte, initial func() []byte) ([]byte, []fields.Path, error) {
+	merged, dropped, err := original.KeepOrRefuse(s.sys.Scope(), name, payload, PayloadMax, initial)
 	// Report a temporary error: a release that knows the fields can handle the command, so a feed
 	// must redeliver the record instead of rejecting it.
 	if err != nil {
-		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
+		return nil, nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
 	}
-	w.store.logFields(ctx, zerolog.WarnLevel, dropped, droppedMessage)
-	return merged, nil
+	return merged, dropped, nil
 }
 
 // encodedInitial returns the payload of the behaviour's first state, or nil if that can't be stored under
@@ -176,18 +183,23 @@ func (w *wholeStates) applyDeletion(to uint64) {
 // drop deletes the outdated states up to the sequence number to, in the background.
 func (w *wholeStates) drop(ctx *actor.Context, to uint64) {
 	w.dropping = true
-	cfg, deletion := w.store.cfg, w.store.deletion(to, false)
-	work := timed(w.store, func(l *idleTimeout) (any, error) {
-		return nil, cfg.deleteWhenRead(l, deletion, func(l *idleTimeout) error {
-			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
-		})
-	})
-	cleanUp(ctx, w.store, cleanUpKey{kind: historyCleanUp}, work, func(_ any, err error) {
+	cleanUp(ctx, w.store, cleanUpKey{kind: historyCleanUp}, w.store.droppingOutdated(to), func(_ any, err error) {
 		w.dropping = false
 		if err != nil { // the next deletion covers these too
-			ctx.Log().Debug().Str("id", cfg.ID).Err(err).Msg("earlier states not deleted")
+			ctx.Log().Debug().Str("id", w.store.cfg.ID).Err(err).Msg("earlier states not deleted")
 			return
 		}
 		w.dropped = to
+	})
+}
+
+// droppingOutdated returns the clean-up that deletes the outdated states up to the sequence number to, once
+// their readers have handled them.
+func (s *storage) droppingOutdated(to uint64) func(context.Context) (any, error) {
+	cfg, deletion := s.cfg, s.deletion(to, false)
+	return timed(s, func(l *idleTimeout) (any, error) {
+		return nil, cfg.deleteWhenRead(l, deletion, func(l *idleTimeout) error {
+			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
+		})
 	})
 }

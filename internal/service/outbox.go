@@ -120,7 +120,7 @@ func (cs *Components) checkStoresMessages(name string) error {
 		return fmt.Errorf("%q is a saga type, which can only receive durable messages: pass its name to SagaOutbox, after that of the senders", name)
 	case t == nil || !t.started:
 		return fmt.Errorf("setup has started no entities named %q: correct the name, or start them on this node too", name)
-	case !t.persistent:
+	case !t.persistent || t.isSaved:
 		return fmt.Errorf("the entities %q can't store durable messages or decisions: start them with EventSourced or DurableState", name)
 	case t.ignoresState:
 		return fmt.Errorf("the durable state %q must be stored again with each message, but SkipRecovery hides it: leave that setting out", name)
@@ -233,7 +233,7 @@ func (cs *Components) receiverNamed(name string) outbox.Receiver {
 // their outbox has been removed from the program.
 func (cs *Components) receiverAt(to outbox.Address) (actor.PID, error) {
 	t := cs.types[to.Type]
-	if t == nil || !t.started || !t.persistent {
+	if t == nil || !t.started || !t.persistent || t.isSaved {
 		if sagas := cs.sagasOf(to.Type); sagas != nil {
 			return sagas.Entity(to.ID), nil
 		}

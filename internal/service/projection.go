@@ -115,7 +115,9 @@ func (cfg *ProjectionConfig) fillFromEntities(cs *Components, of sharding.Region
 	c, t := &cfg.Projection, cs.types[of.Name()]
 	switch {
 	case t == nil || !t.persistent:
-		return fmt.Errorf("the entities %q weren't started by EventSourced or DurableState: pass nil, and set Filter in the config", of.Name())
+		return fmt.Errorf("the entities %q weren't started by EventSourced or DurableState, or with Save: InDatabase: pass nil, and set Filter in the config", of.Name())
+	case t.isSaved && c.Filter.Tag != "":
+		return fmt.Errorf("Filter.Tag is set, but the entities %q have Save: InDatabase, which stores no tags: select the states in the handler", of.Name())
 	case c.Filter.Kind != "" && c.Filter.Kind != of.Name():
 		return fmt.Errorf("Filter.Kind is %q, but the entities are %q: leave that field empty", c.Filter.Kind, of.Name())
 	}

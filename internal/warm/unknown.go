@@ -33,14 +33,14 @@ func UnknownFieldsOf(id string, restored []byte, losses *Losses) UnknownFields {
 func (u *UnknownFields) Keep(state []byte) []byte {
 	// If this release has written the same bytes, it knows all fields, and no search is needed.
 	if u.restored != nil && !bytes.Equal(u.restored, state) {
-		name, payload := split(u.restored)
+		name, payload := Split(u.restored)
 		u.original = nodeOf(u.losses.sys).layouts.Original(u.losses.sys.Registry(), name, payload)
 	}
 	u.restored = nil
 	if u.original == nil {
 		return state
 	}
-	name, payload := split(state)
+	name, payload := Split(state)
 	var merged []byte
 	var dropped []fields.Path
 	sizeMax := SizeMax - len(name) - 2*binary.MaxVarintLen32 // the state also holds the name and two lengths
@@ -58,8 +58,8 @@ func (u *UnknownFields) Keep(state []byte) []byte {
 		u.original = nil
 		return state
 	}
-	state = wire.AppendBytes(wire.AppendString(nil, name), merged)
-	_, merged = split(state) // the caller keeps state, so sharing its bytes saves memory
+	state = Join(name, merged)
+	_, merged = Split(state) // the caller keeps state, so sharing its bytes saves memory
 	u.original = u.original.Successor(payload, merged)
 	return state
 }
@@ -76,8 +76,14 @@ func (u *UnknownFields) report(dropped []fields.Path) {
 	}
 }
 
-// split returns the wire name and the payload of a result of [Encode]. Both are empty for a nil interface.
-func split(state []byte) (name string, payload []byte) {
+// Split returns the wire name and the payload of a result of [Encode]. Both are empty for a nil interface.
+func Split(state []byte) (name string, payload []byte) {
 	r := wire.NewReader(state)
 	return r.String(), r.Bytes()
+}
+
+// Join reverses [Split].
+func Join(name string, payload []byte) []byte {
+	state := make([]byte, 0, len(name)+len(payload)+2*binary.MaxVarintLen32)
+	return wire.AppendBytes(wire.AppendString(state, name), payload)
 }

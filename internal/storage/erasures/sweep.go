@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -96,7 +97,11 @@ func (l *Ledger) sweep() error {
 	l.mu.Lock()
 	l.owed = owed
 	l.mu.Unlock()
-	l.wake(ids)
+	if l.kind.Complete == nil {
+		l.wake(ids)
+	} else {
+		l.complete(ids)
+	}
 	l.cursor = 0
 	if more {
 		l.cursor = page[len(page)-1].Seq
@@ -161,6 +166,17 @@ func (l *Ledger) isOwed(r record) (left bool, err error) {
 		return follows, nil
 	}
 	return left, err
+}
+
+// complete resumes the erasures of the given persistence ids without their entities. The next pass tries
+// again after a failure. Only an outage ends this pass, because one damaged entity must not delay the others.
+func (l *Ledger) complete(ids []string) {
+	for _, id := range ids {
+		err := appends.Call(l.sys, func(ctx context.Context) error { return l.kind.Complete(ctx, id) })
+		if l.sys.Stopping() || err != nil && errclass.Of(err).Temporary() {
+			return
+		}
+	}
 }
 
 // wake starts the entities with the given persistence ids, so that they resume their erasures, and

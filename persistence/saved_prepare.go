@@ -1,0 +1,93 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/storage/fields"
+	"github.com/troupe-go/troupe/internal/warm"
+)
+
+// Preparer implements [warm.Store].
+func (s *savedStates) Preparer(id string, restored []byte, losses *warm.Losses) warm.Preparer {
+	return (&preparer{of: s, entityID: id, losses: losses, last: restored}).prepare
+}
+
+// preparer applies to the states of one saved entity the checks that a durable state passes before its
+// append. Its results are exactly what the journal stores.
+type preparer struct {
+	of       *savedStates
+	entityID string
+	losses   *warm.Losses
+	last     []byte // the latest result, or the state with which the entity has started
+	// original is set if last has unknown fields. It is valid once isSearched is set, because an entity that
+	// never changes needs no search.
+	original   *fields.Original
+	isSearched bool
+	initial    []byte // the encoded state from the entity's factory; nil until it is needed
+}
+
+var errNilState = fmt.Errorf("%w: the state is nil: call sharding.Delete to remove a state", ErrInvalid)
+
+func (p *preparer) prepare(state []byte) ([]byte, error) {
+	next, err := p.next(state)
+	if errors.Is(err, fields.ErrReset) {
+		err = fmt.Errorf("%w (in an actor with Receive, that effect is sharding.Delete)", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the state of %.100q isn't stored: %w", p.entityID, err)
+	}
+	return next, nil
+}
+
+// next returns the stored form of state. After an error, p still describes the previous state.
+func (p *preparer) next(state []byte) ([]byte, error) {
+	store := p.of.shared
+	name, payload := warm.Split(state)
+	lastName, lastPayload := warm.Split(p.last)
+	if !p.isSearched {
+		p.original, p.isSearched = store.originalOf(&Event{Name: lastName, Payload: lastPayload}), true
+	}
+	switch {
+	case name == "" && lastName == "": // a new state that is a nil interface is empty, and is never saved
+		return state, nil
+	case name == "":
+		return nil, errNilState
+	// A message that only reads must not count as a reset, even if the fields that this release knows are zero.
+	case p.original.IsUnchangedIn(store.sys.Scope(), name, payload):
+		return p.last, nil
+	}
+	payload, dropped, err := store.withUnknown(p.original, name, payload, p.initialPayload)
+	if err != nil {
+		return nil, err
+	}
+	events := []Event{{Seq: 1, Name: name, Payload: store.marked(name, payload)}}
+	// Unlike a copy, the journal has the size limit of the state's type, which decoding checks too.
+	if _, err := store.readEvents(nil, &events[0]); err != nil {
+		return nil, fmt.Errorf("it could not be read again: %w", err)
+	}
+	if err = CheckAppend(p.entityID, events); err == nil && store.checker != nil {
+		err = store.checker.CheckAppendLimits(p.entityID, events)
+	}
+	if err != nil {
+		return nil, badData(err)
+	}
+	if len(dropped) > 0 {
+		p.losses.Add(warm.UnknownField, 1, fmt.Errorf("entity %.100q has lost the fields %q, which Troupe hadn't stored as part of its state", p.entityID, dropped))
+	}
+	p.last = warm.Join(name, events[0].Payload)
+	if p.original != nil {
+		_, events[0].Payload = warm.Split(p.last) // the caller keeps p.last, so sharing its bytes saves memory
+		p.original = store.originalOf(&events[0])
+	}
+	return p.last, nil
+}
+
+// initialPayload returns the payload of the state with which the entity's factory begins, or nil.
+func (p *preparer) initialPayload() []byte {
+	if p.initial == nil {
+		p.initial, _ = warm.Encode(p.of.shared.sys, p.of.initial(p.entityID)) // no stored state equals one that can't be encoded
+	}
+	_, payload := warm.Split(p.initial)
+	return payload
+}
