@@ -236,17 +236,28 @@ type Stats struct {
 	// the events [CopyLost] of this node. Both are 0 without [Config].Backups.
 	HeldBytes  int
 	CopiesLost uint64
-	// WhenSafeSkipped counts the functions of [WhenSafe] that never ran, because the copy failed or
-	// the actor stopped first.
+	// WhenSafeSkipped counts the functions of [WhenSafe] that never ran, because the copy or the save
+	// failed, or the actor stopped first.
 	WhenSafeSkipped uint64
+	// Save describes this node's use of the store. It is zero without [Config].Save.
+	Save SaveStats
 }
 
 func (e *engine) stats() Stats {
 	e.need.NoteQuery()
-	stats := Stats(e.host.Stats())
+	s := e.host.Stats()
+	stats := Stats{
+		Shards: s.Shards, Entities: s.Entities, Waiting: s.Waiting, Delivered: s.Delivered,
+		Activated: s.Activated, Passivated: s.Passivated, Failed: s.Failed,
+		ShardsStarted: s.ShardsStarted, ShardsStopped: s.ShardsStopped, ShardsStuck: s.ShardsStuck,
+		Homes: s.Homes, FindingHomes: s.FindingHomes, HandOffs: s.HandOffs, HandingOff: s.HandingOff,
+		Save: SaveStats(e.host.SaveStats()),
+	}
 	if e.copier != nil {
 		stats.HeldBytes, stats.CopiesLost = e.copier.HeldBytes(), e.copier.Lost()
-		stats.WhenSafeSkipped = e.copier.Skipped()
+	}
+	if e.outlets != nil {
+		stats.WhenSafeSkipped = e.outlets.Skipped()
 	}
 	return stats
 }

@@ -15,6 +15,7 @@ import (
 var effectPerformers = map[string]string{
 	"sharding/internal/life":    "sharding/internal/host/set_life.go",
 	"sharding/internal/handoff": "sharding/internal/host/shard_handoff.go",
+	"sharding/internal/saving":  "sharding/internal/saver/entry.go",
 }
 
 // checkEffects finds effects for which their performer has no case, and other files that test them.

@@ -31,9 +31,9 @@ var backups = area{
 		new:    "",
 		breaks: "a holder that has missed its replacement brings an old state back",
 	}, {
-		name: "answer-does-not-wait", file: "sharding/internal/copier/outlet.go",
-		old:    "\tif c.settings.AnswerEarly {",
-		new:    "\tif c.settings.AnswerEarly || o.id != \"\" {",
+		name: "answer-does-not-wait", file: "sharding/internal/outlet/outlet.go",
+		old:    "\tif g.AnswerEarly {",
+		new:    "\tif g.AnswerEarly || !o.pid.IsZero() {",
 		breaks: "a crash loses answered changes",
 	}, {
 		name: "silent-holder-is-kept", file: "sharding/internal/backup/owner.go",
@@ -61,9 +61,9 @@ var backups = area{
 		new:    "\tif vanished && n.left {",
 		breaks: "an old copy returns after a host without the setting has run the shard",
 	}, {
-		name: "dropped-state-is-kept", file: "sharding/internal/copier/capture.go",
-		old:    "\tcase Kept:\n",
-		new:    "\tcase Kept, Dropped:\n",
+		name: "dropped-state-is-kept", file: "sharding/internal/outlet/capture.go",
+		old:    "\tcase how == Kept || o.group.Saved:\n",
+		new:    "\tcase how != Failed:\n",
 		breaks: "a passivated entity's state comes back",
 	}, {
 		name: "patch-is-applied-twice", file: "sharding/internal/backup/patches.go",

@@ -57,7 +57,7 @@ func (s *State) stepDeadline(e Event, f *Facts) Effects {
 	case e == BusyDue && f.Entities > 0 && s.maySplit():
 		s.busy = haveDeadline
 		return LimitEntities | SetMovesTimer | ReportBusy
-	case e == BusyDue && f.Entities > 0 && s.awaitsWork():
+	case e == BusyDue && f.Entities > 0 && s.AwaitsWork():
 		return ReportBusy
 	case e == MovesDue && s.busy == haveDeadline:
 		return TickMoves
@@ -67,7 +67,8 @@ func (s *State) stepDeadline(e Event, f *Facts) Effects {
 	case e == StuckDue && f.Entities > 0:
 		return ReportStuck
 	// The former host can't send its states to anyone else, so they would be lost if the shard stopped.
-	case (e == Expire || e == StuckDue) && f.Receiving:
+	// The same may hold for unsaved states, because the next host may be stopping too.
+	case (e == Expire || e == StuckDue) && (f.Receiving || f.Saving):
 		return SetDeadline
 	case e == Expire: // only the store or a former host was still awaited
 		s.phase = expired

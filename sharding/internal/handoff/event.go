@@ -48,11 +48,13 @@ const (
 type Facts struct {
 	Watched int  // number of running entities whose stop the shard detects by watching them
 	Ready   bool // the shard has completed its own start
-	Flushed bool // the store of remembered entities has written all changes
+	Flushed bool // the stores of remembered entities and of states need no more time
 	Taking  bool // the shard is collecting entities from a former host
 	// Receiving is set while a former host is sending warm states, or is about to. The host limits
 	// that time, so the hand-off's deadline doesn't.
 	Receiving bool
+	// Saving is set while the shard has unsaved states, and the store is accepting saves.
+	Saving bool
 
 	Now time.Time // only the events Begin and Fetched read it
 

@@ -29,14 +29,14 @@ func (s *State) step(e Event, f *Facts) Outcome {
 		s.unflushed--
 		return Outcome{Next: Progress}
 	// No entity could start so far, so the time for their buffered messages begins only now.
-	case e == Fetched && s.awaitsWork():
+	case e == Fetched && s.AwaitsWork():
 		s.began = f.Now
 		return Outcome{Effects: SetDeadline, Next: Progress}
 	case e == Fetched:
 		return Outcome{Next: Progress}
-	case (e == Progress || e == Restarted && s.awaitsWork()) && s.isDrained(f):
+	case (e == Progress || e == Restarted && s.AwaitsWork()) && s.isDrained(f):
 		return s.advance(e, f)
-	case e == DependentsDue && s.awaitsWork():
+	case e == DependentsDue && s.AwaitsWork():
 		return Outcome{Effects: SetDependentsTimer | ServeDependents}
 	case e == SplitDue && s.maySplit():
 		return s.checkSplit(f)
@@ -79,7 +79,7 @@ func (s *State) isSettled(f *Facts) bool { return s.unflushed == 0 && !f.Taking 
 // such start, so that the hand-off ends, unless it has missed the ask of a dependent.
 func (s *State) advance(e Event, f *Facts) Outcome {
 	switch {
-	case s.awaitsWork() && e == Progress:
+	case s.AwaitsWork() && e == Progress:
 		return Outcome{Effects: RestartServedLate, Next: Restarted}
 	case s.phase == draining:
 		s.phase = finishing
@@ -98,7 +98,7 @@ func (s *State) advance(e Event, f *Facts) Outcome {
 	return Outcome{}
 }
 
-func (s *State) maySplit() bool { return s.awaitsWork() && s.busy == mayLinger }
+func (s *State) maySplit() bool { return s.AwaitsWork() && s.busy == mayLinger }
 
 // checkSplit waits until the idle entities have stopped.
 func (s *State) checkSplit(f *Facts) Outcome {

@@ -35,7 +35,7 @@ const beginEffects = FlushFormerHosts | SetDeadline | SetDependentsTimer | StopE
 // and has no entities left. An event that isn't listed for a phase must change nothing.
 func TestEventsInEveryPhaseFollowTheTransitionTable(t *testing.T) {
 	const unchanged = numPhases // stands for the phase in which the event occurred
-	awaitsWork, underWay := []phase{draining, finishing}, []phase{draining, finishing, flushing, expired}
+	AwaitsWork, underWay := []phase{draining, finishing}, []phase{draining, finishing, flushing, expired}
 	table := []struct {
 		event   Event
 		in      []phase
@@ -43,13 +43,13 @@ func TestEventsInEveryPhaseFollowTheTransitionTable(t *testing.T) {
 		outcome Outcome
 	}{
 		{Begin, []phase{serving}, draining, Outcome{beginEffects, Progress}},
-		{Fetched, awaitsWork, unchanged, Outcome{SetDeadline, Progress}},
+		{Fetched, AwaitsWork, unchanged, Outcome{SetDeadline, Progress}},
 		{Fetched, []phase{serving, flushing, expired, lingering}, unchanged, Outcome{0, Progress}},
-		{Progress, awaitsWork, unchanged, Outcome{RestartServedLate, Restarted}},
+		{Progress, AwaitsWork, unchanged, Outcome{RestartServedLate, Restarted}},
 		{Restarted, []phase{draining}, finishing, Outcome{RestartBuffered, Restarted}},
 		{Restarted, []phase{finishing}, flushing, Outcome{KeepUnstarted | ForgetFinished, Progress}},
 		{Progress, []phase{flushing, expired}, unchanged, Outcome{StopShard, None}},
-		{DependentsDue, awaitsWork, unchanged, Outcome{SetDependentsTimer | ServeDependents, None}},
+		{DependentsDue, AwaitsWork, unchanged, Outcome{SetDependentsTimer | ServeDependents, None}},
 		{Expire, underWay, expired, Outcome{StopShard, None}},
 		{StuckDue, underWay, unchanged, Outcome{StopShard, None}},
 		{MovesDue, []phase{lingering}, unchanged, Outcome{TickMoves | ReviewLingerGroup, None}},

@@ -21,6 +21,8 @@ func (s *entitySet) explain(id string) (next actor.PID, cause error) {
 	switch cause := s.obstacle(r); {
 	case cause != nil:
 		return next, cause
+	case s.saves != nil && r.life.Phase() == life.Waiting:
+		return next, errors.New("the entity waits for its state to be loaded")
 	case r.life.IsStarting():
 		return next, errors.New("the entity is still starting")
 	case r.life.WasAskedToStop() || r.life.Phase() == life.Stopped:

@@ -57,7 +57,7 @@ func (t *Table) NeverIdle(beganBy time.Time) (all []NeverIdle) {
 	return all
 }
 
-// Stats has the fields of sharding.Stats, which documents them.
+// Stats has some fields of sharding.Stats, which documents them.
 type Stats struct {
 	Shards, Entities, Waiting                 int
 	Delivered                                 uint64
@@ -67,10 +67,6 @@ type Stats struct {
 	FindingHomes                              time.Duration
 	HandOffs                                  uint64
 	HandingOff                                time.Duration
-	// Package sharding fills in these from the copier.
-	HeldBytes       int
-	CopiesLost      uint64
-	WhenSafeSkipped uint64
 }
 
 // Stats returns the current statistics.

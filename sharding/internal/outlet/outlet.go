@@ -1,8 +1,7 @@
-package copier
+package outlet
 
 import (
 	"errors"
-	"fmt"
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
@@ -13,8 +12,7 @@ import (
 // Outlet copies the state of one incarnation of an entity, and holds back its answers until then. It
 // implements lifecycle.Outlet.
 type Outlet struct {
-	shard *Shard
-	id    string
+	group *Group
 	pid   actor.PID
 	// These are the methods captureOnTurn and putCurrent, which would otherwise be allocated for each copy.
 	capture func(lifecycle.Hosted[actor.PID])
@@ -29,6 +27,7 @@ type Outlet struct {
 	overdue         bool        // whether it must be copied although no answer waits
 	timer           actor.Timer // makes it overdue; nil unless it is running
 	visiting        bool        // whether the entity has been asked for its state
+	hurries         bool        // see SetHurries
 	ended           bool
 	err             error // why no further answer can become safe, or nil
 	answers         []heldAnswer
@@ -47,8 +46,8 @@ type heldAnswer struct {
 var errEntityFailed = errors.New("the entity has failed")
 
 // Attach gives the entity of turn an outlet. variable holds its state. Call it before the entity's PreStart.
-func (s *Shard) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, id string, variable warm.State) *Outlet {
-	o := &Outlet{shard: s, id: id, pid: pid, source: source{variable: variable, last: s.State(id)}}
+func (g *Group) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, variable warm.State, k Keeper) *Outlet {
+	o := &Outlet{group: g, pid: pid, source: source{variable: variable, keeper: k}, hurries: true}
 	o.capture, o.current = o.captureOnTurn, o.putCurrent
 	turn.SetOutlet(o)
 	o.Touch() // its first answer also waits for earlier changes, such as the removal of its predecessor's state
@@ -61,7 +60,7 @@ func (o *Outlet) Touch() {
 	defer o.mu.Unlock()
 	o.dirty = true
 	if o.timer == nil {
-		o.timer = o.shard.copier.sys.Clock().AfterFunc(o.shard.copier.settings.Every, o.intervalOver)
+		o.timer = o.group.sys.Clock().AfterFunc(o.group.Every, o.intervalOver)
 	}
 }
 
@@ -69,7 +68,7 @@ func (o *Outlet) Touch() {
 // another actor is its consumer.
 func (o *Outlet) TouchFor(msg any) {
 	o.Touch()
-	if a := o.shard.copier.attempts.First(msg); a != nil {
+	if a := o.group.attempts.First(msg); a != nil {
 		a.AwaitCopy(o)
 	}
 }
@@ -82,31 +81,39 @@ func (o *Outlet) intervalOver() {
 
 // Hurry implements lifecycle.Outlet.
 func (o *Outlet) Hurry() {
-	if !o.shard.copier.settings.AnswerEarly {
+	if !o.group.AnswerEarly {
 		o.mu.Lock()
-		o.overdue = o.overdue || o.dirty && o.err == nil
+		o.overdue = o.overdue || o.hurries && o.dirty && o.err == nil
 		o.unlockAndContinue()
 	}
 }
 
+// SetHurries specifies whether Hurry has any effect. It shouldn't while each copy is a save, or an entity that
+// tells something at each tick would be saved continuously.
+func (o *Outlet) SetHurries(hurries bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.hurries = hurries
+}
+
 // Hold implements lifecycle.Outlet.
 func (o *Outlet) Hold(a lifecycle.Answer[actor.PID]) bool {
-	c := o.shard.copier
-	if c.settings.AnswerEarly {
+	g := o.group
+	if g.AnswerEarly {
 		return false
 	}
 	if a.MayLeave {
 		if o.isSafe() { // saves the clone
 			return false
 		}
-		a.Msg, a.MayLeave = c.detached(a.Msg), false
+		a.Msg, a.MayLeave = g.detached(a.Msg), false
 	}
-	return o.hold(heldAnswer{Answer: a, size: int(c.account.SizeOf(a.Msg))})
+	return o.hold(heldAnswer{Answer: a, size: int(g.account.SizeOf(a.Msg))})
 }
 
 // HoldCall implements lifecycle.Outlet.
 func (o *Outlet) HoldCall(then func(error)) bool {
-	return !o.shard.copier.settings.AnswerEarly && o.WhenSafe(then)
+	return !o.group.AnswerEarly && o.WhenSafe(then)
 }
 
 // callBytes is roughly the memory of a waiting call, without the values that its function refers to.
@@ -135,7 +142,7 @@ func (o *Outlet) IsCopied(number uint64) bool {
 }
 
 // CountSkipped implements lifecycle.Outlet.
-func (o *Outlet) CountSkipped() { o.shard.copier.answers.skipped.Add(1) }
+func (o *Outlet) CountSkipped() { o.group.skipped.Add(1) }
 
 // isSafe reports whether an answer can leave at once.
 func (o *Outlet) isSafe() bool {
@@ -149,7 +156,7 @@ func (o *Outlet) isSafeLocked() bool {
 }
 
 func (o *Outlet) hold(held heldAnswer) bool {
-	c := o.shard.copier
+	g := o.group
 	o.mu.Lock()
 	if o.isSafeLocked() {
 		o.mu.Unlock()
@@ -160,7 +167,7 @@ func (o *Outlet) hold(held heldAnswer) bool {
 		held.copy++
 	}
 	o.answers = append(o.answers, held)
-	c.count(&c.owned, held.size)
+	g.Count(held.size)
 	o.unlockAndContinue()
 	return true
 }
@@ -174,7 +181,7 @@ func (o *Outlet) unlockAndContinue() {
 	o.visiting, o.sending = o.visiting || visits, o.sending || sends
 	o.mu.Unlock()
 	if visits {
-		o.shard.copier.visitor.Visit(o.pid, o.capture)
+		o.group.visitor.Visit(o.pid, o.capture)
 	}
 	if sends {
 		o.sendSettled()
@@ -186,18 +193,18 @@ func (o *Outlet) hasSettledAnswer() bool { return len(o.answers) > 0 && o.answer
 // sendSettled sends the settled answers in their order. If a receiver has no capacity, it continues later,
 // because the calling goroutine serves other entities too.
 func (o *Outlet) sendSettled() {
-	c := o.shard.copier
+	g := o.group
 	o.mu.Lock()
 	for o.hasSettledAnswer() {
 		a := o.answers[0]
 		o.mu.Unlock()
 		if a.then != nil {
 			a.then(a.err)
-		} else if retry := c.visitor.Release(a.Answer, a.err); retry != nil {
-			retry(func() { c.sys.Clock().AfterFunc(0, o.sendSettled) })
+		} else if retry := g.visitor.Release(a.Answer, a.err); retry != nil {
+			retry(func() { g.sys.Clock().AfterFunc(0, o.sendSettled) })
 			return
 		}
-		c.count(&c.owned, -a.size)
+		g.Count(-a.size)
 		o.mu.Lock()
 		o.answers[0] = heldAnswer{}
 		if len(o.answers) == 1 {
@@ -210,15 +217,11 @@ func (o *Outlet) sendSettled() {
 	o.mu.Unlock()
 }
 
-func notBackedUp(cause error) error {
-	return fmt.Errorf("the entity's state can't be backed up: %w", cause)
-}
-
 // copied is called when the copy with the given number is safe, or has failed with err.
 func (o *Outlet) copied(number uint64, err error) {
 	o.mu.Lock()
 	if err != nil {
-		err = notBackedUp(err)
+		err = o.group.notSafe(err)
 		for i := range o.answers {
 			if a := &o.answers[i]; a.copy > o.settled && a.copy <= number {
 				a.err = err
@@ -238,10 +241,20 @@ func (o *Outlet) copied(number uint64, err error) {
 // Fail implements lifecycle.Outlet.
 func (o *Outlet) Fail() { o.fail(errEntityFailed) }
 
+// Abort fails the answers that wait for a later copy, and then the entity. It may be called from any goroutine.
+func (o *Outlet) Abort(cause error) {
+	o.fail(cause)
+	o.group.visitor.Visit(o.pid, func(turn lifecycle.Hosted[actor.PID]) {
+		if turn.IsIntact() {
+			turn.Protect(func() error { return o.group.notSafe(cause) })
+		}
+	})
+}
+
 // fail fails the answers that wait for a copy that hasn't been made, and all later ones.
 func (o *Outlet) fail(cause error) {
 	o.mu.Lock()
-	o.failLocked(notBackedUp(cause))
+	o.failLocked(o.group.notSafe(cause))
 	o.unlockAndContinue()
 }
 

@@ -1,0 +1,40 @@
+package copier
+
+import (
+	"bytes"
+
+	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/sharding/internal/backup"
+	"github.com/troupe-go/troupe/sharding/internal/outlet"
+)
+
+// keeper is the outlet.Keeper of an entity whose type has backups and no store.
+type keeper struct {
+	shard   *Shard
+	id      string
+	prepare warm.Preparer
+	version warm.Versioned // has no state; see warm.Versioned.Continue
+	last    []byte         // the latest state that was put
+}
+
+// Keeper returns the keeper for an entity that is starting. version is what a host with a store has attached to
+// its state, if anything.
+func (s *Shard) Keeper(id string, prepare warm.Preparer, version warm.Versioned) outlet.Keeper {
+	return &keeper{shard: s, id: id, prepare: prepare, version: version, last: s.State(id)}
+}
+
+func (k *keeper) Prepare(state []byte) ([]byte, error) {
+	state, err := k.prepare(state)
+	return k.version.Continue(state), err
+}
+
+func (k *keeper) Put(state []byte, c outlet.Copy) {
+	if bytes.Equal(state, k.last) { // the answers still need the proof that this host owns the entity
+		k.shard.put(waiter{copy: c})
+		return
+	}
+	k.last = state
+	k.shard.put(waiter{copy: c}, backup.Change{ID: k.id, State: state})
+}
+
+func (*keeper) Close(outlet.Ending) {}
