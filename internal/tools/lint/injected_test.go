@@ -91,6 +91,7 @@ var injected = []implementation{
 	{"remote/transport/conn.go", choice, "a socket has bytes to write, or is closed"},
 	{"remote/transport/tcp.go", goroutine, "accepting and connecting block"},
 	{"remote/transport/tlsconn.go", clock, "deadlines of sockets are in the machine's time"},
+	{"sharding/shardingtest/race.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"stream/operator_from.go", choice, "FromChan waits for a channel of the program or for its context; it isn't for simulations"},
 	{"testkit/memnet/conn.go", goroutine, "a connection in memory has a goroutine for each direction, as TCP has"},
 	{"testkit/memnet/conn.go", choice, "a direction has bytes to write, or is closed"},
