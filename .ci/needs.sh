@@ -89,6 +89,14 @@ need_kubernetes() {
 	export TROUPE_KUBERNETES=$dir/bin
 }
 
+# The test of the store on S3 needs SeaweedFS.
+need_seaweedfs() {
+	if command -v weed >/dev/null; then return; fi
+	local dir=${XDG_CACHE_HOME:-$HOME/.cache}/troupe/seaweedfs
+	if [ ! -x "$dir/bin/weed" ]; then conda_forge "$dir" seaweedfs; fi
+	export PATH="$PATH:$dir/bin"
+}
+
 # The test of dashboards and alerts needs Prometheus.
 need_prometheus() {
 	if command -v prometheus >/dev/null || packages prometheus; then return; fi

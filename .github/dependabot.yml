@@ -12,6 +12,7 @@ updates:
       - /cluster/lease/etcdv3
       - /codec/protobuf
       - /e2e
+      - /e2e/s3store
       - /examples
       - /internal/tools/release
       - /httpapi

@@ -27,7 +27,7 @@ jobs:
           - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,failover,backups,overload,game" }
           - { name: scaling, sections: "scaling,aging,discovery" }
-          - { name: manual, sections: "manual,openapi" }
+          - { name: manual, sections: "manual,openapi,s3" }
           - { name: kafka, sections: "kafka" }
           - { name: cassandra, sections: "cassandra" }
           - { name: platforms, sections: "platforms" }

@@ -1,8 +1,8 @@
-// Package servertest starts private servers for tests: etcd, Prometheus and the Kubernetes control
-// plane.
+// Package servertest starts private servers for tests: etcd, Prometheus, SeaweedFS and the Kubernetes
+// control plane.
 //
-// The servers of [Etcd], [EtcdCluster], [Prometheus] and [Kubernetes] listen on free loopback
-// ports, keep their data in a temporary folder, and are killed when the test ends. If a program
+// The servers of [Etcd], [EtcdCluster], [Prometheus], [SeaweedFS] and [Kubernetes] listen on free
+// loopback ports, keep their data in a temporary folder, and are killed when the test ends. If a program
 // isn't installed, the test is skipped with installation instructions, or fails if the environment
 // has CI=true; see [Missing].
 //

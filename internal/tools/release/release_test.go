@@ -217,7 +217,7 @@ func TestAPinThatARebaseHasOrphanedIsReported(t *testing.T) {
 
 func TestModulesThatUseOtherProductsMayStayOutsideTheWorkspace(t *testing.T) {
 	s := newSample(t)
-	for _, dir := range []string{"benchmarks/saga/dbos", "management/internal/prometheustest"} {
+	for _, dir := range []string{"benchmarks/saga/dbos", "management/internal/prometheustest", "e2e/s3store"} {
 		s.commit(map[string]string{dir + "/go.mod": "module ROOT/" + dir + "\n\ngo 1.27.0\n"})
 	}
 	s.mustRelease("pin")

@@ -71,12 +71,12 @@ func openRepository(dir string) (*repository, error) {
 }
 
 // requireAllInWork returns an error if a module of the repository is missing from go.work, because
-// it would be left out of releases. Modules nested in benchmarks, and the tests with Prometheus's
-// parser, are exempt: they use other products, whose dependencies must not raise versions in the
-// workspace.
+// it would be left out of releases. Modules nested in benchmarks, the tests with Prometheus's
+// parser and the store on S3 are exempt: they use other products, whose dependencies must not raise
+// versions in the workspace.
 func (r *repository) requireAllInWork() error {
 	files, err := r.git("ls-files", ":(glob)**/go.mod", ":(glob,exclude)**/testdata/**", ":(glob,exclude)benchmarks/*/**/go.mod",
-		":(exclude)management/internal/prometheustest/go.mod")
+		":(exclude)management/internal/prometheustest/go.mod", ":(exclude)e2e/s3store/go.mod")
 	for file := range strings.FieldsSeq(files) {
 		if !slices.ContainsFunc(r.modules, func(m *member) bool { return m.dir == path.Dir(file) }) {
 			return fmt.Errorf("go.work omits the module of %s: run go work use ./%s", file, path.Dir(file))
