@@ -22,7 +22,9 @@ const docs = "../../docs"
 
 var (
 	// fileBlock is a part of a file. The parts with one name make up the file, in their order on the page.
-	fileBlock    = regexp.MustCompile("(?s)<!-- file (\\S+) -->\n```\\w*\n(.*?)```")
+	fileBlock = regexp.MustCompile("(?s)<!-- file (\\S+) -->\n```\\w*\n(.*?)```")
+	// editBlock changes a file before the commands that follow it.
+	editBlock    = regexp.MustCompile("(?s)<!-- edit (\\S+) -->\n```diff\n(.*?)```")
 	consoleBlock = regexp.MustCompile("(?s)```console\n(.*?)```")
 	localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 )
@@ -105,15 +107,42 @@ func (p page) writeFiles(t *testing.T, dir string) {
 	}
 }
 
+// applyDiff edits a file. The parts of the diff are separated by a line with an ellipsis, and each must fit in one place.
+func applyDiff(t *testing.T, file, diff string) {
+	content, err := os.ReadFile(file)
+	require.NoError(t, err)
+	text := string(content)
+	for part := range strings.SplitSeq(diff, "…\n") {
+		var before, after string
+		for line := range strings.Lines(part) {
+			if line[0] != '+' {
+				before += line[1:]
+			}
+			if line[0] != '-' {
+				after += line[1:]
+			}
+		}
+		require.Equal(t, 1, strings.Count(text, before), "%s must contain this once:\n%s", file, before)
+		text = strings.Replace(text, before, after, 1)
+	}
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+}
+
 // follow enters the commands of the page. Each must succeed, and print what the page shows, if the page shows anything.
 func (p page) follow(t *testing.T, enter shell) {
 	blocks := consoleBlock.FindAllStringSubmatchIndex(p.text, -1)
 	require.NotEmpty(t, blocks, "the page shows no command")
+	done := 0 // length of the text that has been followed
 	for _, block := range blocks {
 		if p.generates() {
 			dir, _ := enter("pwd")
 			page{name: p.name, text: p.text[:block[0]]}.writeFiles(t, strings.TrimSpace(dir))
 		}
+		for _, edit := range editBlock.FindAllStringSubmatch(p.text[done:block[0]], -1) {
+			dir, _ := enter("pwd")
+			applyDiff(t, filepath.Join(strings.TrimSpace(dir), edit[1]), edit[2])
+		}
+		done = block[1]
 		for _, step := range strings.Split("\n"+strings.TrimSpace(p.text[block[2]:block[3]]), "\n$ ")[1:] {
 			command, want, _ := strings.Cut(step, "\n")
 			began, pattern := time.Now(), outputPattern(want)

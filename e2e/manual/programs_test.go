@@ -22,14 +22,14 @@ var programs = flag.String("programs", "", "build and run the programs of the pa
 // patience keeps a slow machine from causing a timeout or a failover that no page asks for.
 var patience = []string{"TROUPE_SYSTEM_ASK_TIMEOUT=2m", "TROUPE_CLUSTER_HEARTBEAT_ACCEPTABLE_PAUSE=2m"}
 
-// prebuilt replaces the go commands of a page by the program that was built from the page. TestTutorials runs
-// the real commands.
+// prebuilt replaces the go commands of a page by the program that was built from the page. A second build follows
+// an edit, so it really compiles. TestTutorials runs the real commands.
 const prebuilt = `go() {
 	case "$1 $2" in
 	"mod init" | "mod tidy") ;;
 	"install "*) command go build -o "$PWD/bin/" "${2%@*}" && PATH="$PWD/bin:$PATH" ;;
 	"run .") "$PROGRAM" "${@:3}" ;;
-	"build -o") ln -sf "$PROGRAM" "$3" ;;
+	"build -o") if [ -L "$3" ]; then rm "$3" && command go "$@"; else ln -sf "$PROGRAM" "$3"; fi ;;
 	*) command go "$@" ;;
 	esac
 }`
