@@ -12,7 +12,8 @@
 //
 // Entities can keep their in-memory state when they move; see package handoff. With
 // [Config].Backups, that state is also copied to a second host, and survives a crash.
-// docs/guides/backups.md explains the limits and the costs.
+// docs/guides/backups.md explains the limits and the costs. With [Config].Save, the state is kept in a
+// store, and also survives passivation and a stop of all nodes; see [In] and docs/guides/saved.md.
 //
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but no methods will be added to it.
@@ -122,6 +123,27 @@
 //     counted and logged, as are all of them when the state returns to its zero value.
 //   - A shard doesn't start while any host is silent, until that host responds or is declared dead.
 //
+// Saved states, while all hosts of the type set [Config].Save:
+//
+//   - The state is loaded before the entity starts. If that fails, askers receive the cause, and told
+//     messages wait.
+//   - Without Backups, answers and [WhenSafe] wait for the store, so whatever an entity has answered
+//     survives everything that the store survives. The answers that are given during a save share the
+//     next one. Tells leave at once. A change without an answer is noticed within [Config].BackupEvery.
+//   - With Backups, answers wait for the copy, or for the store if there is no second host. What was
+//     answered survives the loss of any one node, passivation, and a graceful stop of all nodes. Greater
+//     losses cost the changes of about 5 s, or those since the store began to fail.
+//   - With [Config].AnswerBeforeBackup, answers wait for neither the copy nor the store.
+//   - A failed save is repeated for 3 s. Then, or after a conflict, the entity restarts from the store,
+//     and the waiting answers become errors whose outcome is unknown. The dropped state is counted and
+//     logged. But once an answer has relied on a copy of the state, that state stays until it is saved,
+//     and replaces the stored one in a conflict.
+//   - Moves and stops wait as long as saves succeed, within the stop budget.
+//   - A new state isn't saved while it is zero, apart from empty maps and slices. [Delete] removes a
+//     stored state.
+//   - A host without Save passes the versions of states on, but can't read the store. A state that has
+//     started cold there loses against a stored one, which is counted and logged.
+//
 // Placement and memory:
 //
 //   - A new host receives its share of the shards as fast as their entities recover: within
@@ -153,9 +175,10 @@
 //
 // Register message types with the system's codec registry before they are sent to another node.
 //
-// Persist any state that an entity must never lose, together with its epoch: even backups survive
-// neither passivation nor a stop of all hosts. With backups, PreStart must resume the calls that the
-// state records as open.
+// If an entity must never lose its state, set [Config].Save or use package persistence: backups alone
+// survive neither passivation nor a stop of all hosts. An entity that writes to a database itself must
+// fence its writes with its epoch. With Backups or Save, PreStart must resume the calls that the state
+// records as open.
 //
 // An entity should handle the messages in its mailbox within [Config].HandOffTimeout. A node stays in
 // the cluster as long as one of its entities doesn't return from Receive, even if it is told to leave.
@@ -164,12 +187,14 @@ package sharding
 // Design
 //
 // Sharding must keep each entity on one node and its messages in order while shards move. The work
-// is divided among eight internal packages. Package internal/core decides which node hosts each
+// is divided among internal packages. Package internal/core decides which node hosts each
 // shard. Package internal/host routes messages and runs the entities. Package internal/life defines
 // the life cycle of one entity, internal/handoff that of a shard's hand-off, and internal/move decides
 // when a busy entity follows its shard. Package internal/backup is the protocol of backups,
-// internal/copier performs its effects, and internal/patch compares states. This package connects them
-// to the cluster, and provides the API.
+// internal/copier performs its effects, and internal/patch compares states. Package internal/saving
+// decides when a state is loaded and saved, internal/saver calls the store, and internal/outlet holds
+// answers back until a copy or a save is made. This package connects them to the cluster, and provides
+// the API.
 //
 // For each entity type, every node has an engine, which holds the long-lived parts, and a region
 // actor. The region feeds events to a core.Region, and applies the resulting effects to the host.
