@@ -51,7 +51,7 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 		return body, fmt.Errorf("event %d isn't stored yet; the last event is %d", q.at, highest)
 	case !ok && highest > 0:
 		return body, errors.New("only the program can compute this state, because neither troupe.EventSourced nor troupe.DurableState has " +
-			"started the type on this node; use one of them, or give the actor an Inspect method")
+			"started the type on this node; use one of them, or Save: troupe.InDatabase, or give the actor an Inspect method")
 	case !ok || persistence.CheckID(q.name()) != nil:
 		return body, nil
 	}

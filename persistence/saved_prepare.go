@@ -10,7 +10,7 @@ import (
 
 // Preparer implements [warm.Store].
 func (s *savedStates) Preparer(id string, restored []byte, losses *warm.Losses) warm.Preparer {
-	return (&preparer{of: s, entityID: id, losses: losses, last: restored}).prepare
+	return (&preparer{of: s, entityID: id, losses: losses, restored: restored}).prepare
 }
 
 // preparer applies to the states of one saved entity the checks that a durable state passes before its
@@ -19,12 +19,11 @@ type preparer struct {
 	of       *savedStates
 	entityID string
 	losses   *warm.Losses
-	last     []byte // the latest result, or the state with which the entity has started
-	// original is set if last has unknown fields. It is valid once isSearched is set, because an entity that
-	// never changes needs no search.
-	original   *fields.Original
-	isSearched bool
-	initial    []byte // the encoded state from the entity's factory; nil until it is needed
+	// restored is the state with which the entity has started. It is searched for unknown fields at the first
+	// change, and is nil from then on.
+	restored []byte
+	original *fields.Original // the latest state, if it has unknown fields
+	initial  []byte           // the encoded state from the entity's factory; nil until it is needed
 }
 
 var errNilState = fmt.Errorf("%w: the state is nil: call sharding.Delete to remove a state", ErrInvalid)
@@ -44,18 +43,12 @@ func (p *preparer) prepare(state []byte) ([]byte, error) {
 func (p *preparer) next(state []byte) ([]byte, error) {
 	store := p.of.shared
 	name, payload := warm.Split(state)
-	lastName, lastPayload := warm.Split(p.last)
-	if !p.isSearched {
-		p.original, p.isSearched = store.originalOf(&Event{Name: lastName, Payload: lastPayload}), true
-	}
-	switch {
-	case name == "" && lastName == "": // a new state that is a nil interface is empty, and is never saved
-		return state, nil
-	case name == "":
+	if name == "" {
 		return nil, errNilState
-	// A message that only reads must not count as a reset, even if the fields that this release knows are zero.
-	case p.original.IsUnchangedIn(store.sys.Scope(), name, payload):
-		return p.last, nil
+	}
+	if p.restored != nil {
+		name, payload := warm.Split(p.restored)
+		p.original, p.restored = store.originalOf(&Event{Name: name, Payload: payload}), nil
 	}
 	payload, dropped, err := store.withUnknown(p.original, name, payload, p.initialPayload)
 	if err != nil {
@@ -75,12 +68,12 @@ func (p *preparer) next(state []byte) ([]byte, error) {
 	if len(dropped) > 0 {
 		p.losses.Add(warm.UnknownField, 1, fmt.Errorf("entity %.100q has lost the fields %q, which Troupe hadn't stored as part of its state", p.entityID, dropped))
 	}
-	p.last = warm.Join(name, events[0].Payload)
+	state = warm.Join(name, events[0].Payload)
 	if p.original != nil {
-		_, events[0].Payload = warm.Split(p.last) // the caller keeps p.last, so sharing its bytes saves memory
+		_, events[0].Payload = warm.Split(state) // the caller keeps state, so sharing its bytes saves memory
 		p.original = store.originalOf(&events[0])
 	}
-	return p.last, nil
+	return state, nil
 }
 
 // initialPayload returns the payload of the state with which the entity's factory begins, or nil.

@@ -54,7 +54,7 @@ type (
 		SavedStates(sys *actor.System, initial func(entityID string) warm.State) warm.Store
 	}
 	erasureSource interface {
-		ErasureCompleter() func(ctx context.Context, id string) error
+		CompleteErasure(ctx context.Context, id string) error
 	}
 )
 
@@ -86,7 +86,7 @@ func NewSavedType(cs *Components, name, role string, proxyOnly bool, newActor fu
 	}
 	s.Store = s.newDurableState(nil, s.Config).(savedSource).SavedStates(cs.sys, initial)
 	t := cs.entityType(name)
-	t.isSaved, t.completeErasure = true, s.Store.(erasureSource).ErasureCompleter()
+	t.isSaved, t.completeErasure = true, s.Store.(erasureSource).CompleteErasure
 	return s, nil
 }
 

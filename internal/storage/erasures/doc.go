@@ -9,7 +9,7 @@
 //     entities whose data still exists. An entity's recovery then completes the erasure or
 //     postpones it again. So only the entity's owner deletes data, and it consults only the readers
 //     registered on its own node. A saved entity may run without ever having loaded its state, so for
-//     such a type, each host calls [Kind].Complete instead.
+//     such a type, each host first calls [Kind].Complete.
 //   - A node that has no readers and has found no records reads again only after a member has been
 //     removed. An idle node therefore doesn't query its database.
 //   - A record is deleted once its erasure and all earlier erasures are complete.

@@ -24,7 +24,7 @@ type Kind struct {
 	Name      string
 	Journal   persistence.Journal
 	Snapshots persistence.SnapshotStore // the entities' snapshot store; nil if they have none
-	// Complete resumes the erasure of a persistence id. If it is nil, the ledger starts the entity instead.
+	// Complete resumes the erasure of a persistence id. If it is nil or fails, the ledger starts the entity instead.
 	Complete func(ctx context.Context, id string) error
 	// Removed returns the tombstones of the cluster's former members.
 	Removed func() []gossip.Tombstone

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -97,11 +96,7 @@ func (l *Ledger) sweep() error {
 	l.mu.Lock()
 	l.owed = owed
 	l.mu.Unlock()
-	if l.kind.Complete == nil {
-		l.wake(ids)
-	} else {
-		l.complete(ids)
-	}
+	l.wake(l.complete(ids))
 	l.cursor = 0
 	if more {
 		l.cursor = page[len(page)-1].Seq
@@ -168,15 +163,26 @@ func (l *Ledger) isOwed(r record) (left bool, err error) {
 	return left, err
 }
 
-// complete resumes the erasures of the given persistence ids without their entities. The next pass tries
-// again after a failure. Only an outage ends this pass, because one damaged entity must not delay the others.
-func (l *Ledger) complete(ids []string) {
+// complete resumes the erasures of the given persistence ids without their entities, if the type allows that.
+// It returns the ids for which it hasn't succeeded.
+func (l *Ledger) complete(ids []string) (left []string) {
+	if l.kind.Complete == nil {
+		return ids
+	}
 	for _, id := range ids {
-		err := appends.Call(l.sys, func(ctx context.Context) error { return l.kind.Complete(ctx, id) })
-		if l.sys.Stopping() || err != nil && errclass.Of(err).Temporary() {
-			return
+		var timedOut bool
+		err := appends.Call(l.sys, func(ctx context.Context) error {
+			defer func() { timedOut = ctx.Err() != nil }()
+			return l.kind.Complete(ctx, id)
+		})
+		switch {
+		case l.sys.Stopping() || timedOut || errors.Is(err, persistence.ErrUnavailable):
+			return nil // the others would fail too, so they wait for the next pass
+		case err != nil:
+			left = append(left, id)
 		}
 	}
+	return left
 }
 
 // wake starts the entities with the given persistence ids, so that they resume their erasures, and

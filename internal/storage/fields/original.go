@@ -35,15 +35,6 @@ func (o *Original) Successor(next, merged []byte) *Original {
 	return &Original{index: o.index, name: o.name, payload: merged, known: next, rewritten: o.rewritten || !bytes.Equal(merged, o.payload)}
 }
 
-// IsUnchangedIn reports whether next is o's payload without its unknown fields. It returns false if o is nil.
-func (o *Original) IsUnchangedIn(s codec.Scope, name string, next []byte) bool {
-	if o == nil || o.name != name {
-		return false
-	}
-	_, known, err := recoded(s, name, o.payload)
-	return err == nil && bytes.Equal(known, next)
-}
-
 // KeepOrRefuse returns next, the state's next payload, with the unknown fields of o. It is for a caller
 // that can refuse the change, and fails if it would lose a field; see [Index.KeepUnknown]. A state of
 // another registered type starts without unknown fields.
