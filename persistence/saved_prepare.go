@@ -50,30 +50,44 @@ func (p *preparer) next(state []byte) ([]byte, error) {
 		name, payload := warm.Split(p.restored)
 		p.original, p.restored = store.originalOf(&Event{Name: name, Payload: payload}), nil
 	}
+	if p.original != nil {
+		// Otherwise a state that is too large by itself would get the temporary error for unknown fields.
+		if err := p.check(name, payload); err != nil {
+			return nil, err
+		}
+	}
 	payload, dropped, err := store.withUnknown(p.original, name, payload, p.initialPayload)
 	if err != nil {
 		return nil, err
 	}
-	events := []Event{{Seq: 1, Name: name, Payload: store.marked(name, payload)}}
-	// Unlike a copy, the journal has the size limit of the state's type, which decoding checks too.
-	if _, err := store.readEvents(nil, &events[0]); err != nil {
-		return nil, fmt.Errorf("it could not be read again: %w", err)
-	}
-	if err = CheckAppend(p.entityID, events); err == nil && store.checker != nil {
-		err = store.checker.CheckAppendLimits(p.entityID, events)
-	}
-	if err != nil {
-		return nil, badData(err)
+	state = warm.Join(name, store.marked(name, payload))
+	_, payload = warm.Split(state) // the caller keeps state, so sharing its bytes saves memory
+	if err := p.check(name, payload); err != nil {
+		return nil, err
 	}
 	if len(dropped) > 0 {
-		p.losses.Add(warm.UnknownField, 1, fmt.Errorf("entity %.100q has lost the fields %q, which Troupe hadn't stored as part of its state", p.entityID, dropped))
+		p.losses.Add(warm.UnknownField, 1, fmt.Errorf("entity %.100q has lost the fields %q, which date from before it was saved, "+
+			"or from before Troupe 0.5", p.entityID, dropped))
 	}
-	state = warm.Join(name, events[0].Payload)
 	if p.original != nil {
-		_, events[0].Payload = warm.Split(state) // the caller keeps state, so sharing its bytes saves memory
-		p.original = store.originalOf(&events[0])
+		p.original = store.originalOf(&Event{Name: name, Payload: payload})
 	}
 	return state, nil
+}
+
+// check returns an error if the journal would refuse a state, or if a load couldn't decode it. Unlike the
+// decoding of a copy, that of a stored state has the size limit of its type.
+func (p *preparer) check(name string, payload []byte) error {
+	store, events := p.of.shared, []Event{{Seq: 1, Name: name, Payload: payload}}
+	if _, err := store.readEvents(nil, &events[0]); err != nil {
+		return fmt.Errorf("it could not be read again: %w", err)
+	}
+	// The id only appears in errors. Package troupe has already refused an entity whose id is invalid.
+	err := CheckAppend(p.entityID, events)
+	if err == nil && store.checker != nil {
+		err = store.checker.CheckAppendLimits(p.entityID, events)
+	}
+	return badData(err)
 }
 
 // initialPayload returns the payload of the state with which the entity's factory begins, or nil.
