@@ -123,3 +123,9 @@ func (b savedState) InitialState() any {
 	}
 	return warm.StateOf(b.of.newActor(b.entity)).Value()
 }
+
+// NoState gives an actor a warm state that stays empty, and so is never saved.
+type NoState struct{ none any }
+
+// WarmState implements handoff.Stateful.
+func (n *NoState) WarmState() warm.State { return warm.Of(&n.none) }

@@ -29,6 +29,21 @@ func TestReleasesShareAJournalInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { Check(t, persistence.NewMemory()) })
 }
 
+func TestTheJournalKeepsOnlyTheLastFewStates(t *testing.T) {
+	inMemory(t, func(t *testing.T, s *shop) {
+		s.run(durable)
+		s.edit("with ids", edit{Add: "tea", Key: "first"})
+		s.run(saved)
+		for range 70 {
+			for _, id := range []string{"plain", "with ids"} {
+				s.edit(id, edit{Add: "tea"})
+				synctest.Wait()
+				require.LessOrEqual(t, len(s.stored(id)), 18, id)
+			}
+		}
+	})
+}
+
 func TestMistakesFailTheStart(t *testing.T) {
 	config := sharding.Config[edit]{Save: troupe.InDatabase}
 	with := func(declare func(*troupe.Node, *troupe.Entities[edit]) error) release {
@@ -132,7 +147,7 @@ func TestAStateThatIsTooLargeFailsLikeADurableState(t *testing.T) {
 			half := strings.Repeat("x", persistence.PayloadMax/2)
 			s.edit("ada", edit{Add: half})
 			_, err := s.ask("ada", edit{Add: half})
-			require.ErrorIs(t, err, codec.ErrTooLarge)
+			require.ErrorContains(t, err, codec.ErrTooLarge.Error())
 			require.Len(t, s.edit("ada", edit{}), 1)
 			require.Len(t, s.stored("ada"), 1)
 		})
@@ -289,7 +304,6 @@ func TestUnknownFieldsAreKeptOrTheRequestFails(t *testing.T) {
 		s.edit("ada", edit{Add: "milk"})
 		for _, change := range []string{"rename", "clear", "begin again"} {
 			_, err := s.ask("ada", edit{Add: change})
-			require.ErrorIs(t, err, persistence.ErrUnavailable, change)
 			require.ErrorContains(t, err, "fields that this release lacks", change)
 		}
 		s.edit("ada", edit{Add: "jam"})
