@@ -1,5 +1,7 @@
 package saver
 
+import "time"
+
 // callsMax limits the loads of one type that are in progress on a host, and separately its saves.
 const callsMax = 256
 
@@ -8,8 +10,9 @@ type queue struct {
 	first, others []*entry
 	// takesTurns gives the others every second call. Otherwise they wait until first is empty.
 	takesTurns  bool
-	servedFirst bool // whether the latest entry came from first
-	calls       int  // in progress
+	servedFirst bool      // whether the latest entry came from first
+	calls       int       // in progress
+	admittedAt  time.Time // when the latest of them began
 }
 
 // take returns the entry whose call may begin now, or nil.
@@ -46,10 +49,12 @@ func (v *Saver) enqueue(e *entry, isFirst bool) {
 // unlockAndAdmit begins the next call of q, if there is room for it. The caller must hold the saver's lock.
 func (v *Saver) unlockAndAdmit(q *queue) {
 	e := q.take()
-	v.mu.Unlock()
 	if e == nil {
+		v.mu.Unlock()
 		return
 	}
+	q.admittedAt = v.now()
+	v.mu.Unlock()
 	v.sys.Executor().Go(func() {
 		defer func() { // also if the program's store calls runtime.Goexit
 			v.mu.Lock()

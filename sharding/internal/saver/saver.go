@@ -80,16 +80,18 @@ func (v *Saver) Stats() Stats {
 	if now.Sub(v.failedAt) > failureLasts {
 		stats.LastError = ""
 	} else if stats.LastError != "" {
-		stats.FailingFor = now.Sub(v.failingSince)
+		stats.FailingFor = v.failedAt.Sub(v.failingSince) // a single failure proves no outage
 	}
 	return stats
 }
 
-// SavesSucceed reports whether the store has accepted a state in the last seconds.
-func (v *Saver) SavesSucceed() bool {
+// IsSaving reports whether it is worth waiting for the saves in progress: the store has accepted a state in the
+// last seconds, or it hasn't failed, and may only be slow.
+func (v *Saver) IsSaving() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.lately.add(v.now(), 0) > 0
+	now := v.now()
+	return v.saves.calls > 0 && v.saveErr == nil && now.Sub(v.saves.admittedAt) < callTimeout || v.lately.add(now, 0) > 0
 }
 
 // isBehind reports whether the store works, but would need more than a few seconds to catch up.

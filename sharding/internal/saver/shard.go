@@ -184,6 +184,13 @@ func (s *Shard) IsFlushed(isLast bool) bool {
 	return !s.awaitsFlush
 }
 
+// HasLeftBehind reports whether the shard has unsaved states whose entities don't run.
+func (s *Shard) HasLeftBehind() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pending+s.stuck > 0
+}
+
 // IsSettled is like [Shard.IsFlushed], for one lingering entity. s may be nil.
 func (s *Shard) IsSettled(id string) bool {
 	if s == nil {
