@@ -46,6 +46,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofOwners(cl)
 	all.ofSharding(cl.System())
 	all.ofBackups(cl.System())
+	all.ofSaves(cl.System())
 	all.ofWarmStates(cl.System())
 	all.ofAsks(askStatsOf(cl.System()))
 	all.ofLoadShedding(cl.System())

@@ -27,6 +27,7 @@ var causes = []cause{
 		"mailboxes-growing": nil, "delivery-stalled": nil, "feed-behind": nil, "deletions-waiting": nil,
 		"outbox-failing": nil, "outbox-stuck": nil, "outbox-behind": nil, "reminders-failing": nil,
 	}},
+	{"saves-failing", map[string]func(*facts) bool{"saves-behind": nil, "entities-wait": nil}},
 	{"lease-store-down", map[string]func(*facts) bool{"singleton-missing": nil, "entities-wait": nil}},
 	{"feed-broker-down", map[string]func(*facts) bool{"feed-behind": nil}},
 }

@@ -166,12 +166,15 @@ var violations = map[string]func(f *facts){
 	"reminders-failing":  func(f *facts) { f.work.failingReminders = []string{"trip (50, such as offer: refused)"} },
 	"saga-steps-overdue": func(f *facts) { f.work.overdueSteps = map[string]int{"checkout": 1} },
 
-	"runs-twice":     func(f *facts) { f.work.duplicates = 1 },
-	"actors-blocked": func(f *facts) { f.work.blocked = []string{"/user/mail"} },
-	"entities-wait":  func(f *facts) { f.work.waiting["cart"] = 7 },
-	"shards-stuck":   func(f *facts) { f.work.stuck = map[string]int{"cart": 1} },
-	"no-backup":      func(f *facts) { f.work.withoutBackup = []string{"cart (8: no other host)"} },
-	"copy-lost":      func(f *facts) { f.work.copiesLost = map[string]int{"cart": 1, "room": 0} },
+	"runs-twice":      func(f *facts) { f.work.duplicates = 1 },
+	"actors-blocked":  func(f *facts) { f.work.blocked = []string{"/user/mail"} },
+	"entities-wait":   func(f *facts) { f.work.waiting["cart"] = 7 },
+	"shards-stuck":    func(f *facts) { f.work.stuck = map[string]int{"cart": 1} },
+	"no-backup":       func(f *facts) { f.work.withoutBackup = []string{"cart (8: no other host)"} },
+	"copy-lost":       func(f *facts) { f.work.copiesLost = map[string]int{"cart": 1, "room": 0} },
+	"saves-failing":   func(f *facts) { f.work.savesFailing = []string{"cart (connection refused)"} },
+	"saves-behind":    func(f *facts) { f.work.savesBehind = []string{"cart (9 states, for up to 40s)"} },
+	"changes-dropped": func(f *facts) { f.work.savesDropped = map[string]int{"cart": 1} },
 	"backup-in-same-domain": func(f *facts) {
 		f.work.copiesNearby = map[string]int{"cart": 2}
 	},

@@ -114,6 +114,10 @@ type work struct {
 	// copiesNearby counts, for each entity type, the shards whose copy has stayed in this node's failure
 	// domain although another domain has a host.
 	copiesNearby map[string]int
+	// savesFailing and savesBehind describe the entity types whose store of states has that fault.
+	// savesDropped counts the states of each type whose unsaved changes were given up recently.
+	savesFailing, savesBehind []string
+	savesDropped              map[string]int
 
 	// These lists describe the failing stores of each kind and the singletons that aren't running,
 	// as "name (reason)".

@@ -48,6 +48,7 @@ type monitor struct {
 	since    map[string]time.Time // start time of each current finding, by rule name
 	backlogs backlogs
 	backups  backups
+	saves    saves
 	// waiting holds, for each entity type, the time since which its region has continuously had
 	// buffered messages.
 	waiting      map[string]time.Time
@@ -154,6 +155,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	w.waiting, w.stuck = map[string]int{}, m.stuck.count()
 	regions := component.All[sharding.Region](sys)
 	m.backups.addTo(w, regions, now)
+	m.saves.addTo(w, regions, now)
 	for _, region := range regions {
 		name, waiting := region.Name(), region.Stats().Waiting
 		switch since := m.waiting[name]; {

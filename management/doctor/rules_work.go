@@ -88,8 +88,17 @@ var workRules = []rule{
 		return nonZero("shards have their copy in this node's failure domain, so the loss of that domain would lose their states", f.work.copiesNearby)
 	}},
 	{"copy-lost", true, "the log names the shards; restore their entities from your own data, if you can. Stop or restart one host at a time, " +
-		"and make the entities persistent if they must survive the loss of several hosts", func(f *facts) string {
+		"and set Save, or make the entities persistent, if they must survive the loss of several hosts", func(f *facts) string {
 		return nonZero("shards have started without their states, because their copy was lost", f.work.copiesLost)
+	}},
+	{"saves-failing", true, "repair the store; with backups, keep a host of the type running until then, because the unsaved states are only in memory", func(f *facts) string {
+		return listed("states of entities can't be loaded or saved", f.work.savesFailing)
+	}},
+	{"saves-behind", false, "make the store faster; if it refuses a single state, the log names the entity", func(f *facts) string {
+		return listed("the store lacks changes of entities, which a crash of several hosts would lose", f.work.savesBehind)
+	}},
+	{"changes-dropped", false, "the log has the reason and an entity; after a conflict, look for another writer of the store", func(f *facts) string {
+		return nonZero("entities have lost unsaved changes, and continue from the store", f.work.savesDropped)
 	}},
 	{"role-missing", true, "start a node with the role, or correct the role", func(f *facts) string {
 		var all []string
