@@ -111,9 +111,9 @@
 //   - Tells, forwards, calls and work don't wait for the copy, unless they begin in [WhenSafe], but they
 //     cause one at once. Other changes are copied within [Config].BackupEvery and one transfer. With
 //     [Config].AnswerBeforeBackup, that applies to all changes, so a crash or a panic can lose answered ones.
-//   - An entity that is passivated or stops itself loses its state. The state stays dropped once its
-//     removal is copied, and all later answers wait for that. Idle entities are passivated only if
-//     [Config].PassivateAfter is set.
+//   - Without [Config].Save, an entity that is passivated or stops itself loses its state; [Passivate]
+//     describes the exception. The state stays dropped once its removal is copied, and all later answers
+//     wait for that. Idle entities are passivated only if [Config].PassivateAfter is set.
 //   - An answer whose copy can't be made is replaced by an error with the cause, and the outcome of
 //     its request is unknown. That happens if the entity fails first, if its state can't be encoded
 //     or exceeds handoff.SizeMax, and while no other host has the memory for the copy.
