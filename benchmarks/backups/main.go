@@ -1,5 +1,5 @@
 // Command backups measures what a command costs if its entity keeps its state only in memory, has
-// backups, or stores its state in PostgreSQL. The README of the benchmarks explains the method.
+// backups, stores its state in PostgreSQL, or does both. The README of the benchmarks explains the method.
 package main
 
 import (
@@ -54,10 +54,10 @@ func (o *options) do() error {
 		return err
 	}
 	var server string
-	if slices.Contains(contenders, durable) {
+	if slices.ContainsFunc(contenders, usesDatabase) {
 		postgres, err := pgtest.Start(pgtest.Options{Durable: true})
 		if err != nil {
-			return fmt.Errorf("%s needs PostgreSQL; install it, or name the other contenders in -only: %w", durable, err)
+			return fmt.Errorf("%s, %s and %s need PostgreSQL; install it, or name the other contenders in -only: %w", durable, saved, behind, err)
 		}
 		defer postgres.Stop()
 		server = postgres.URL("postgres")
@@ -81,7 +81,7 @@ func (o *options) do() error {
 // run measures one contender in new processes. server is the URL of the PostgreSQL server.
 func (o *options) run(w workload, contender, server string) (_ compare.Figures, err error) {
 	args := []string{"-one", w.id() + "," + contender, "-window", (o.window / time.Duration(o.Scale)).String(), "-profiles", o.profiles}
-	if contender == durable {
+	if usesDatabase(contender) {
 		var db database.Database
 		if db, err = database.New(context.Background(), database.Postgres, "", server); err != nil {
 			return nil, err

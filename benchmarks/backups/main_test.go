@@ -40,7 +40,7 @@ func TestEveryContenderRunsWithBothKindsOfState(t *testing.T) {
 }
 
 func measureOnce(t *testing.T, s setup) compare.Figures {
-	if s.contender == durable {
+	if usesDatabase(s.contender) {
 		s.database = pgtest.Database(t)
 	}
 	var last *node
@@ -70,7 +70,7 @@ func TestOnlySelectsStatesCallersAndContenders(t *testing.T) {
 	all, contenders, err := selected("")
 	require.NoError(t, err)
 	require.Len(t, all, 11)
-	require.Len(t, contenders, 4)
+	require.Len(t, contenders, 6)
 
 	all, contenders, err = selected("1MB,durable,64x1,100B,backups")
 	require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestOnlySelectsStatesCallersAndContenders(t *testing.T) {
 	require.Equal(t, []string{plain, backups, early}, all[0].among(contenders), "no store accepts a state of that size")
 
 	_, _, err = selected("1MB,2x2")
-	require.EqualError(t, err, `-only: there is no "2x2": choose from 100B, 10kB, 1MB, 100kB-cards, 5MB-cards, 1x1, 64x1, 64x64, plain, backups, early, durable`)
+	require.EqualError(t, err, `-only: there is no "2x2": choose from 100B, 10kB, 1MB, 100kB-cards, 5MB-cards, 1x1, 64x1, 64x64, plain, backups, early, durable, saved, behind`)
 }
 
 func TestTheTableShowsTheMedians(t *testing.T) {

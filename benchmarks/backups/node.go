@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
@@ -19,10 +20,11 @@ import (
 type setup struct {
 	workload
 	contender string
-	isHost    bool     // false for the node of the callers
-	hosts     []string // addresses of the hosts that have started before this node
-	database  string   // URL of the database; only durable has one
-	profiles  string   // folder for profiles; empty if none are wanted
+	isHost    bool          // false for the node of the callers
+	hosts     []string      // addresses of the hosts that have started before this node
+	database  string        // URL of the database; empty if the contender uses none
+	saveEvery time.Duration // BackupEvery of the contender saved; 0 for the default
+	profiles  string        // folder for profiles; empty if none are wanted
 }
 
 // node is a running member of the cluster that is measured.
@@ -42,7 +44,7 @@ func startNode(s setup) (_ *node, err error) {
 		return nil, err
 	}
 	var backend troupe.Backend
-	if s.contender == durable {
+	if usesDatabase(s.contender) {
 		if n.store, err = postgres.Open(context.Background(), s.database, postgres.Config{}); err != nil {
 			return nil, errors.Join(err, n.stop())
 		}
@@ -65,6 +67,10 @@ func (n *node) startEntities(on *troupe.Node) (err error) {
 		return err
 	case backups, early:
 		cfg.Backups = 1
+	case saved:
+		cfg.Save, cfg.BackupEvery = troupe.InDatabase, n.saveEvery
+	case behind:
+		cfg.Save, cfg.Backups = troupe.InDatabase, 1
 	}
 	n.sharding, err = troupe.Sharded(on, "entity", func(*troupe.Entity) actor.Receiver[change] { return &inMemory{workload: n.workload} }, cfg)
 	return err

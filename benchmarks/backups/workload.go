@@ -20,7 +20,13 @@ const (
 	backups = "backups" // sets Backups
 	early   = "early"   // also sets AnswerBeforeBackup
 	durable = "durable" // is a DurableState on PostgreSQL
+	saved   = "saved"   // sets Save to InDatabase, on PostgreSQL
+	behind  = "behind"  // sets Save and Backups, so that its saves are written behind
 )
+
+func usesDatabase(contender string) bool {
+	return contender == durable || contender == saved || contender == behind
+}
 
 // These are the names of a run's figures. All but the first are averages for one command.
 const (
@@ -46,9 +52,9 @@ func (w workload) shape() string { return fmt.Sprintf("%dx%d", w.callers, w.enti
 // id is also the value of -only that selects this workload.
 func (w workload) id() string { return w.state + "," + w.shape() }
 
-// among returns those of the contenders that can run this workload. A durable state has a size limit.
+// among returns those of the contenders that can run this workload. The database limits the size of a state.
 func (w workload) among(contenders []string) []string {
-	return slices.DeleteFunc(slices.Clone(contenders), func(c string) bool { return c == durable && w.stateBytes > persistence.PayloadMax })
+	return slices.DeleteFunc(slices.Clone(contenders), func(c string) bool { return usesDatabase(c) && w.stateBytes > persistence.PayloadMax })
 }
 
 func workloads() (all []workload) {
@@ -70,7 +76,7 @@ func selected(only string) ([]workload, []string, error) {
 	var known []string
 	all := keepNamed(workloads(), names, &known, func(w workload) string { return w.state })
 	all = keepNamed(all, names, &known, workload.shape)
-	contenders := keepNamed([]string{plain, backups, early, durable}, names, &known, func(c string) string { return c })
+	contenders := keepNamed([]string{plain, backups, early, durable, saved, behind}, names, &known, func(c string) string { return c })
 	for _, name := range names {
 		if !slices.Contains(known, name) {
 			return nil, nil, fmt.Errorf("-only: there is no %q: choose from %s", name, strings.Join(known, ", "))

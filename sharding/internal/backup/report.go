@@ -15,7 +15,7 @@ const (
 	waitMax  = 4 * 30 * 60 // in all; it is long, because giving up while copies still arrive can lose states
 )
 
-// report is what a host says about its copies.
+// report describes the progress of one host's copies, for a host that waits for them.
 type report struct {
 	// view identifies the members that the host knows. Two hosts may disagree about a crash for a moment, and
 	// the report of the one that hasn't noticed it must not count.
