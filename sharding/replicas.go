@@ -13,10 +13,6 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// sampleID is the id of the entity that is created only to find out whether a type's entities are
-// replicas, or can be backed up. It is valid as a number and as a UUID, because factories often parse their ids.
-const sampleID = "00000000000000000000000000000000"
-
 // receiverFactory is a [Config].New whose result has lost its static type.
 type receiverFactory func(*Entity) any
 

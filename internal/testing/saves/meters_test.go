@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/handoff"
@@ -16,6 +18,8 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // order is the only message of a meter. The answer is the meter's reading afterwards.
 type order struct {
@@ -42,7 +46,8 @@ type meter struct {
 func (m *meter) WarmState() handoff.State { return handoff.Of(&m.state) }
 
 func (m *meter) Receive(ctx *actor.Context, o order) {
-	if sys := ctx.System(); o.After > 0 {
+	if o.After > 0 {
+		sys := ctx.System()
 		actor.Go(ctx, func(c context.Context) (any, error) { return nil, await.Sleep(c, sys, o.After) }, func(any, error) { m.carryOut(ctx, o) })
 	} else {
 		m.carryOut(ctx, o)
@@ -51,7 +56,8 @@ func (m *meter) Receive(ctx *actor.Context, o order) {
 
 func (m *meter) carryOut(ctx *actor.Context, o order) {
 	m.state.Total += o.Add
-	switch total := m.state.Total; {
+	total := m.state.Total
+	switch {
 	case o.Panics:
 		panic("the meter is broken")
 	case o.Delete:

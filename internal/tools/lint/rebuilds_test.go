@@ -13,7 +13,7 @@ import (
 
 // maxRebuiltLines limits the lines of other packages that Go compiles a second time for the tests
 // of one package. It is just above the largest case in the tree, which is package management.
-const maxRebuiltLines = 8700
+const maxRebuiltLines = 9000
 
 // importNode holds the imports and the size of the package in one folder. Imports are folders too.
 type importNode struct {

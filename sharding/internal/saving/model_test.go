@@ -5,7 +5,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // changesMax bounds the search. Three changes suffice for one that is saved, one in flight and one waiting.
 const changesMax = 3
@@ -189,7 +192,8 @@ func TestRetriesSlowDownAndEndAfterThePatience(t *testing.T) {
 	for {
 		s, _ = s.Step(Admitted, Facts{Now: now})
 		var effects Effects
-		if s, effects = s.Step(Failed, Facts{Now: now}); effects.Has(Drop) {
+		s, effects = s.Step(Failed, Facts{Now: now})
+		if effects.Has(Drop) {
 			break
 		}
 		delays, now = append(delays, s.Delay()/time.Millisecond), now.Add(s.Delay())
