@@ -61,6 +61,7 @@ type cleanUpKey struct {
 	// individual reminders.
 	reminder string
 	kind     cleanUpKind
+	to       uint64 // set by [storage.dropDetached], so that a slow deletion doesn't suppress the next one
 }
 
 type cleanUpKind uint8
@@ -119,11 +120,12 @@ func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(co
 	})
 }
 
-// cleanUpDetached runs a deletion of states that belongs to no actor. It counts as an orphan from its start, and
-// is omitted if there are too many, because the next deletion covers the same states.
-func (s *storage) cleanUpDetached(work func(context.Context) (any, error)) {
-	all := &s.counts.cleanUps
-	job := &cleanUpJob{Context: ending.New(), key: cleanUpKey{id: s.cfg.ID, kind: historyCleanUp}}
+// dropDetached deletes the outdated states up to the sequence number to, in a clean-up that belongs to no actor.
+// That counts as an orphan from its start, and is omitted if there are too many, because the next deletion covers
+// the same states.
+func (s *storage) dropDetached(to uint64) {
+	all, work := &s.counts.cleanUps, s.droppingOutdated(to)
+	job := &cleanUpJob{Context: ending.New(), key: cleanUpKey{id: s.cfg.ID, kind: historyCleanUp, to: to}}
 	end := all.begin(job)
 	if !all.adopt(job) {
 		end()

@@ -70,7 +70,7 @@ func NewSavedType(cs *Components, name, role string, proxyOnly bool, newActor fu
 	s := &SavedType{newActor: newActor}
 	// If the factory rejects the placeholder, or a proxy has none, the state may have any registered type. Only
 	// typed readers need to know more.
-	state := s.sample(new(sharding.Entity)).Type()
+	state := warm.TypeOf(s.sample(new(sharding.Entity)))
 	s.StoredType = NewStoredType(name, cmp.Or(state, reflect.TypeFor[any]()), nil, persistence.Config[any]{})
 	s.isUntyped = state == nil
 	if err := s.Complete(cs, role, proxyOnly); err != nil {
@@ -121,7 +121,7 @@ func (b savedState) InitialState() any {
 	if b.entity == nil || b.of.isUntyped {
 		return nil
 	}
-	return warm.StateOf(b.of.newActor(b.entity)).Value()
+	return warm.ValueOf(warm.StateOf(b.of.newActor(b.entity)))
 }
 
 // NoState gives an actor a warm state that stays empty, and so is never saved.

@@ -40,8 +40,7 @@ func Check(t *testing.T, store persistence.Store) {
 		s.edit("ada", edit{Add: many[i]})
 		s.edit("new", edit{Add: many[i]})
 	}
-	// Only the first deletion is certain, because the next one is omitted while that runs.
-	s.await("outdated states are deleted", func() bool { return s.stored("ada")[0].Seq > 8 && s.stored("new")[0].Seq > 8 })
+	s.await("the outdated states are deleted", func() bool { return len(s.stored("ada")) <= 18 && len(s.stored("new")) <= 16 })
 
 	s.edit("bert", edit{Delete: true})
 	require.False(t, s.mentions("bert", "secret"))

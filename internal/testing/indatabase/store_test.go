@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -319,5 +320,21 @@ func TestARenamedFieldFailsTheStart(t *testing.T) {
 	inMemory(t, func(t *testing.T, s *shop) {
 		s.run(withState(zero[order], nil))
 		require.ErrorContains(t, s.try(withState(zero[renamed], nil)), "has lost the field Lines and gained Positions")
+	})
+}
+
+// identified is a journal with an id, like that of a database.
+type identified struct{ *persistence.Memory }
+
+func (identified) ID() string { return "main" }
+
+// Sharding gives no shards to a host that declares another journal than the others.
+func TestAHostDeclaresTheSameJournalAsADurableState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, identified{persistence.NewMemory()})
+		for _, r := range []release{durable, saved} {
+			s.run(r)
+			require.Equal(t, "main", component.JournalIDOf(s.sys, "basket"))
+		}
 	})
 }
