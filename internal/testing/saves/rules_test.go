@@ -362,3 +362,20 @@ func TestEvictedEntitiesKeepTheirStates(t *testing.T) {
 		}
 	})
 }
+
+// An error of the stop would hide the downing from cluster.Runner, which would then neither restart the node nor
+// exit with the code of a downed one.
+func TestADownedHostDoesNotBlameItsStopForWhatIsUnsaved(t *testing.T) {
+	inTown(t, 2, []mode{inTable}, func(w *town) {
+		w.open(3)
+		host := w.must("gas", order{Add: 1})
+		budget := access.System(host.System()).Budget
+		w.limitWrites(time.Minute)
+		w.tell("gas", order{Add: 1, Announces: true})
+		w.Run(100 * time.Millisecond)
+		host.Do(func() { _ = host.Cluster().Down(host.Addr()) })
+		w.Until("the host has stopped", time.Minute, simtest.That(func() bool { return !host.Alive() }))
+		w.require(len(budget.CutOff()) == 0, "the stop reports %q", budget.CutOff())
+		w.expect("gas", 1)
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/outlet"
 )
@@ -152,13 +153,13 @@ func (v *Saver) noteStuck(id string, cause error) {
 }
 
 // NoteDropped counts and logs that changes of an entity won't be saved. If the node is stopping, its Stop
-// reports that too.
+// reports that too, unless it was downed: that is then the cause, and an error of Stop would hide it.
 func (v *Saver) NoteDropped(reason warm.Reason, id string, cause error) {
 	v.losses.Add(reason, 1, fmt.Errorf("entity %.100q: %w", id, cause))
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.stats.Dropped++
-	if reason != warm.Unsaved || !v.sys.Stopping() {
+	if reason != warm.Unsaved || !v.sys.Stopping() || component.IsOutsideCluster(v.sys) {
 		return
 	}
 	v.abandoned++
