@@ -26,6 +26,7 @@ type order struct {
 	actor.Returns[reading]
 	Add            int
 	Delete, Panics bool
+	Passivate      bool
 	Announces      bool          // records the total in town.announced once it is safe
 	After          time.Duration // of background work before the order is carried out
 }
@@ -62,6 +63,8 @@ func (m *meter) carryOut(ctx *actor.Context, o order) {
 		panic("the meter is broken")
 	case o.Delete:
 		sharding.Delete(ctx)
+	case o.Passivate:
+		sharding.Passivate(ctx)
 	case o.Announces:
 		sharding.WhenSafe(ctx, func() { m.town.announced = append(m.town.announced, total) })
 	}
@@ -171,6 +174,8 @@ type town struct {
 	hosts     []*simtest.Node
 	meters    map[*troupe.Node]*troupe.Entities[order]
 	announced []int
+	// extend, unless it is nil, runs in the setup of each node, before the meters start with the config c.
+	extend func(n *troupe.Node, c *sharding.Config[order])
 }
 
 // withoutSave is the role of hosts that lack the setting.
@@ -202,6 +207,9 @@ func (w *town) setUp(n *troupe.Node) (err error) {
 		c.Save = sharding.In(connection{w.table, n.System()})
 	default:
 		c.Save = troupe.InDatabase
+	}
+	if w.extend != nil {
+		w.extend(n, &c)
 	}
 	w.meters[n], err = troupe.Sharded(n, "meter", func(*troupe.Entity) actor.Receiver[order] { return &meter{w.initial, w} }, c)
 	return err
