@@ -25,7 +25,7 @@ jobs:
           - { name: quick, sections: "modules,tools,quickrace" }
           - { name: race, sections: "racebuild,race" }
           - { name: simulation, sections: "simulation,matrix,kills" }
-          - { name: drill, sections: "drill,multinode,failover,backups,overload,game" }
+          - { name: drill, sections: "drill,multinode,failover,backups,saves,overload,game" }
           - { name: scaling, sections: "scaling,aging,discovery" }
           - { name: manual, sections: "manual,openapi,s3" }
           - { name: kafka, sections: "kafka" }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/e2e/drill"
 	"github.com/troupe-go/troupe/e2e/internal/baseline"
@@ -22,7 +23,7 @@ import (
 )
 
 var (
-	fromBaseline = flag.Bool("baseline", false, "update a cluster from the newest release, kill and freeze its hosts, and roll back; needs the git history")
+	fromBaseline = flag.Bool("baseline", false, "run the drills, which begin with the newest release; needs the git history")
 	kills        = flag.Int("drill.kills", 30, "how many hosts to kill")
 	backups      = flag.Int("drill.backups", 1, "the setting Backups of the hosts; with 0, the drill must fail")
 )
@@ -30,8 +31,6 @@ var (
 const (
 	// patience limits each wait.
 	patience = 2 * time.Minute
-	// askEvery is the interval between the increments of a busy counter.
-	askEvery = 50 * time.Millisecond
 	// shortFreeze is long enough for owners to replace a silent holder, and far shorter than downing takes.
 	shortFreeze = 3 * time.Second
 )
@@ -42,66 +41,95 @@ var hosts = []string{"a", "b", "c"}
 type deployment struct {
 	*drill.Supervisor
 	service
+	edition  edition       // what hosts are started with
+	data     string        // the hosts' flag -data
+	askEvery time.Duration // the interval between the increments of a counter under load
+
 	own     *troupe.Node
-	program string            // path of the executable that hosts are started with
+	seed    string            // the address of own
 	loaded  []*client         // the counters that are under load
 	addrs   map[string]string // the address of each host
 	updated []string          // the addresses of the hosts that run the working tree
 }
 
-func TestNoAnsweredIncrementIsLostInAnUpdateFaultsAndARollback(t *testing.T) {
+// edition is a build of the program, and its settings.
+type edition struct {
+	path string
+	settings
+}
+
+// build returns the paths of the program's executables.
+func build(t *testing.T) (released, working string) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	released := baseline.Released(t).BuildCopy(t, "")
-	working := baseline.Working(t).Build(t, "e2e/upgrade/backups", "")
-	d := deploy(t, released)
+	return baseline.Released(t).BuildCopy(t, "", "testdata/save.go"), baseline.Working(t).Build(t, "e2e/upgrade/backups", "")
+}
+
+func TestNoAnsweredIncrementIsLostInAnUpdateFaultsAndARollback(t *testing.T) {
+	released, working := build(t)
+	d := deploy(t, edition{released, settings{backups: *backups}}, troupe.None, 50*time.Millisecond)
 
 	// The quiet counters receive no message from the first fault until the rollback has ended, so their
 	// states must be restored and passed on without one. Half of them share their shards with counters
 	// under load. The untouched ones don't even receive a message from the update on.
-	quiet := slices.Concat(clientForEachShard(d.busy, "quiet"), clientForEachShard(d.idle, "quiet"))
-	untouched := slices.Concat(clientForEachShard(d.busy, "untouched"), clientForEachShard(d.idle, "untouched"))
+	quiet := slices.Concat(clientForEachShard(&d.busy, "quiet"), clientForEachShard(&d.idle, "quiet"))
+	untouched := slices.Concat(clientForEachShard(&d.busy, "untouched"), clientForEachShard(&d.idle, "untouched"))
 	d.incrementOnce(slices.Concat(quiet, untouched))
 	d.underLoad(func() {
 		d.settle()
 		t.Logf("measured: the release sends %d bytes between hosts for each edit of a large counter", d.bytesPerEdit(slices.Collect(maps.Values(d.addrs))))
-		d.roll("update", working, func(addr string) { d.updated = append(d.updated, addr) })
+		d.roll("update", edition{working, d.edition.settings}, func(addr string) {
+			d.updated = append(d.updated, addr)
+			d.requirePatches()
+		})
 		d.incrementOnce(quiet)
 		d.injectFaults()
 		d.requirePatches()
-		d.roll("rollback", released, func(addr string) { d.updated = slices.DeleteFunc(d.updated, func(a string) bool { return a == addr }) })
+		d.roll("rollback", edition{released, d.edition.settings}, func(addr string) {
+			d.updated = slices.DeleteFunc(d.updated, func(a string) bool { return a == addr })
+			d.requirePatches()
+		})
 	})
 	d.audit("under load", d.loaded)
 	d.audit("quiet", slices.Concat(quiet, untouched))
 }
 
-func deploy(t *testing.T, program string) *deployment {
-	d := &deployment{program: program, addrs: map[string]string{}}
+func deploy(t *testing.T, first edition, data string, askEvery time.Duration) *deployment {
 	kit := multinode.New(t, multinode.Config{Timeout: patience})
-	seed := kit.FreeAddr()
-	var err error
-	d.own, err = troupe.Start(t.Context(), serviceName, troupe.Options{Args: []string{"-listen", seed, "-management", "none", "-log", "error"}}, d.setup)
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		// The hosts have been killed by now, so the member can't leave, and the error is expected.
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_ = d.own.Stop(ctx)
-	})
+	d := &deployment{edition: first, data: data, askEvery: askEvery, seed: kit.FreeAddr(), addrs: map[string]string{}}
 	d.Supervisor = &drill.Supervisor{T: t, Kit: kit, Patience: patience, Program: func(host string) multinode.Program {
-		return multinode.Program{Path: d.program, Args: []string{
-			"-listen", d.addrs[host], "-seeds", seed, "-roles", hostRole, "-management", "none", "-backups", fmt.Sprint(*backups),
+		e := d.edition
+		return multinode.Program{Path: e.path, Args: []string{
+			"-listen", d.addrs[host], "-seeds", d.seed, "-roles", hostRole, "-management", "none", "-data", d.data,
+			"-backups", fmt.Sprint(e.backups), fmt.Sprint("-save=", e.save), "-passivate-after", e.passivateAfter.String(),
 		}}
 	}}
+	d.startOwn()
+	t.Cleanup(d.stopOwn)
 	// The hosts join one by one, so that the order of their starts is also that of their ages in the cluster.
 	for _, host := range hosts {
 		d.addrs[host] = kit.FreeAddr()
 		d.Start(host)
 		d.CompleteCluster(d.own.Cluster())
 	}
-	d.loaded = clientForEachShard(d.busy, "loaded")
+	d.loaded = clientForEachShard(&d.busy, "loaded")
 	return d
+}
+
+// startOwn starts the test's own member, which forms a new cluster.
+func (d *deployment) startOwn() {
+	options := troupe.Options{Args: []string{"-listen", d.seed, "-management", "none", "-log", "error"}}
+	own, err := troupe.Start(d.T.Context(), serviceName, options, d.setup)
+	require.NoError(d.T, err)
+	d.own = own
+}
+
+// stopOwn stops the test's own member. If the hosts have been killed, it can't leave, so an error is expected.
+func (d *deployment) stopOwn() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = d.own.Stop(ctx)
 }
 
 func (d *deployment) incrementOnce(counters []*client) {
@@ -117,22 +145,26 @@ func (d *deployment) incrementOnce(counters []*client) {
 func (d *deployment) underLoad(do func()) {
 	var asks sync.WaitGroup
 	defer asks.Wait()
-	load.Clients{Count: len(d.loaded), Interval: askEvery, Staggered: true, Request: func(i, _ int) error {
+	load.Clients{Count: len(d.loaded), Interval: d.askEvery, Staggered: true, Request: func(i, _ int) error {
 		asks.Go(func() { _ = d.loaded[i].increment(context.Background()) }) // the audit counts the failures
 		return nil
 	}}.During(d.T, do)
 }
 
-// roll replaces one host after the other with the given program, and calls replaced with its address.
-func (d *deployment) roll(what, program string, replaced func(addr string)) {
-	d.program = program
+// roll replaces one host after the other with the given edition, and calls replaced with its address.
+func (d *deployment) roll(what string, to edition, replaced func(addr string)) {
 	for _, host := range d.ByAge() {
-		d.T.Logf("%s %s %s", time.Now().Format(time.TimeOnly), what, host)
-		require.Zero(d.T, d.Kit.Terminate(host), "the exit code of %s", host)
-		d.settle()
+		d.replace(what, host, to)
 		replaced(d.addrs[host])
-		d.requirePatches()
 	}
+}
+
+// replace stops a host gracefully, and starts it with the given edition.
+func (d *deployment) replace(what, host string, to edition) {
+	d.T.Logf("%s %s %s", time.Now().Format(time.TimeOnly), what, host)
+	d.edition = to
+	require.Zero(d.T, d.Kit.Terminate(host), "the exit code of %s", host)
+	d.settle()
 }
 
 // requirePatches checks that the updated hosts send each other far less than a large counter's state for each
@@ -181,16 +213,8 @@ func (d *deployment) largeAnswers() (count uint64) {
 // injectFaults kills and freezes one host at a time, and logs the pauses after the kills.
 func (d *deployment) injectFaults() {
 	var pauses []time.Duration
-	// victim is the oldest host in every second episode, because that host also runs the shard coordinators.
-	victim := func(e *drill.Episode) string {
-		if e.N%2 == 1 {
-			return e.Victim
-		}
-		d.T.Logf("    the oldest host, %s, takes the victim's place", d.ByAge()[0])
-		return d.ByAge()[0]
-	}
 	kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
-		host, killed := victim(e), time.Now()
+		host, killed := d.victim(e), time.Now()
 		d.Kit.Kill(host)
 		pause := d.awaitAnswers(time.Now()).Sub(killed)
 		d.T.Logf("    all counters have answered after %.2f s", pause.Seconds())
@@ -198,7 +222,7 @@ func (d *deployment) injectFaults() {
 		return nil
 	}}
 	freeze := drill.Fault{Name: "freeze", Times: 6, Inject: func(e *drill.Episode) func() {
-		host, before := victim(e), d.memberNodes()
+		host, before := d.victim(e), d.memberNodes()
 		d.Kit.Freeze(host)
 		time.Sleep(shortFreeze) // the duration of the fault
 		return func() {
@@ -207,23 +231,35 @@ func (d *deployment) injectFaults() {
 			require.Equal(d.T, before, d.memberNodes(), "the freeze must be too short to down a member")
 		}
 	}}
-	down := drill.Fault{Name: "freeze-until-downed", Times: 4, Inject: func(e *drill.Episode) func() {
-		host := victim(e)
-		d.Kit.Freeze(host)
-		drill.Until(d.T, patience, "the frozen host is removed", func() error {
-			return drill.Unless(len(d.memberNodes()) == len(hosts), fmt.Sprint(d.own.Cluster().Members()))
-		})
-		d.awaitAnswers(time.Now())
-		return func() {
-			// The host finds increments in its sockets, and has outdated states for them.
-			d.Kit.Resume(host)
-			d.Kit.Process(host).Wait()
-		}
-	}}
+	down := drill.Fault{Name: "freeze-until-downed", Times: 4, Inject: d.freezeUntilDowned}
 	drill.Schedule{Nodes: hosts, Faults: []drill.Fault{kill, freeze, down}, Recover: func(*drill.Episode) { d.settle() }}.Run(d.T)
 	if len(pauses) > 0 {
 		slices.Sort(pauses)
 		d.T.Logf("measured: the gap after %d kills: median %.2f s, longest %.2f s", len(pauses), pauses[len(pauses)/2].Seconds(), slices.Max(pauses).Seconds())
+	}
+}
+
+// victim returns the oldest host in every second episode, because that host also runs the shard coordinators.
+func (d *deployment) victim(e *drill.Episode) string {
+	if e.N%2 == 1 {
+		return e.Victim
+	}
+	d.T.Logf("    the oldest host, %s, takes the victim's place", d.ByAge()[0])
+	return d.ByAge()[0]
+}
+
+// freezeUntilDowned freezes a host until the others have taken over its counters.
+func (d *deployment) freezeUntilDowned(e *drill.Episode) (repair func()) {
+	host := d.victim(e)
+	d.Kit.Freeze(host)
+	drill.Until(d.T, patience, "the frozen host is removed", func() error {
+		return drill.Unless(len(d.memberNodes()) == len(hosts), fmt.Sprint(d.own.Cluster().Members()))
+	})
+	d.awaitAnswers(time.Now())
+	return func() {
+		// The host finds increments in its sockets, and has outdated states for them.
+		d.Kit.Resume(host)
+		require.Equal(d.T, cluster.ExitDowned, d.Kit.Process(host).Wait(), "the exit code of %s", host)
 	}
 }
 
@@ -255,7 +291,11 @@ func (d *deployment) awaitAnswers(since time.Time) (last time.Time) {
 // counters of every kind.
 func (d *deployment) settle() {
 	d.CompleteCluster(d.own.Cluster())
-	for _, counters := range []*troupe.Entities[any]{d.busy, d.idle} {
+	types := []*troupe.Entities[any]{d.busy}
+	if d.edition.backups > 0 { // otherwise a shard gets a new host only when a message needs one
+		types = append(types, d.idle)
+	}
+	for _, counters := range types {
 		drill.Until(d.T, patience, "the shards of "+counters.Name()+" are balanced", func() error {
 			state, err := counters.State(d.T.Context())
 			var shares []int
@@ -277,7 +317,7 @@ func (d *deployment) audit(kind string, counters []*client) {
 	defer cancel()
 	var sentTotal, answeredTotal int
 	for _, c := range counters {
-		state, err := actor.AskAs[State](ctx, c.ref, any(Read{}))
+		state, err := actor.AskAs[State](ctx, c.ref(), any(Read{}))
 		require.NoError(d.T, err, c.name)
 		sent, answered, err := c.audit(state)
 		require.NoError(d.T, err)

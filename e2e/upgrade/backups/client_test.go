@@ -18,12 +18,13 @@ import (
 // client sends the increments of one counter, and checks the answers. Its increments may overlap.
 type client struct {
 	name  string
-	ref   actor.Ref[any]
+	ref   func() actor.Ref[any]
 	large bool // whether the counter has a text
 
 	mu         sync.Mutex
 	increments []increment // by their numbers
 	highest    int         // highest value that was answered
+	failure    error       // of the latest increment that has failed
 	violation  error       // describes the first answer in which the value went back
 }
 
@@ -33,12 +34,13 @@ type increment struct {
 }
 
 // clientForEachShard returns clients of new counters whose ids begin with prefix, one in each shard. Every
-// fourth counter is large.
-func clientForEachShard(of *troupe.Entities[any], prefix string) []*client {
-	all := make([]*client, shards)
+// fourth counter is large. The variable entities changes when the test's own member restarts.
+func clientForEachShard(entities **troupe.Entities[any], prefix string) []*client {
+	all, of := make([]*client, shards), *entities
 	for i := 0; slices.Contains(all, nil); i++ {
 		if id := fmt.Sprint(prefix, i); all[of.ShardOf(id)] == nil {
-			all[of.ShardOf(id)] = &client{name: of.Name() + "/" + id, ref: of.Ref(id), large: of.ShardOf(id)%4 == 0}
+			ref := func() actor.Ref[any] { return (*entities).Ref(id) }
+			all[of.ShardOf(id)] = &client{name: of.Name() + "/" + id, ref: ref, large: of.ShardOf(id)%4 == 0}
 		}
 	}
 	return all
@@ -47,11 +49,26 @@ func clientForEachShard(of *troupe.Entities[any], prefix string) []*client {
 // increment sends the next increment, and waits for its outcome.
 func (c *client) increment(ctx context.Context) error {
 	number, before := c.noteSent()
-	value, err := actor.AskAs[int](ctx, c.ref, any(Increment{Number: number, Large: c.large}))
+	value, err := actor.AskAs[int](ctx, c.ref(), any(Increment{Number: number, Large: c.large}))
 	if err == nil {
 		c.noteAnswer(number, before, value)
+	} else {
+		c.noteFailure(err)
 	}
 	return err
+}
+
+func (c *client) noteFailure(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failure = err
+}
+
+// latestFailure returns the error of the latest increment that has failed, or nil.
+func (c *client) latestFailure() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failure
 }
 
 // noteSent returns the number of a new increment, and the highest value that was answered before it.

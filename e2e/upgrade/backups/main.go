@@ -1,9 +1,10 @@
-// Command backups is the service with which a test checks that counters with backups lose no answered
-// increment. The test builds it with the newest release and with the working tree, so it may use
-// only the API of the release.
+// Command backups is the service with which two drills check that counters lose no answered increment: one
+// for the setting Backups, and one for Save. They build it with the newest release and with the working tree,
+// so apart from save.go, it may use only the API of the release.
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"math/rand/v2"
@@ -13,6 +14,8 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -102,8 +105,15 @@ func (m meter) Receive(ctx *actor.Context, request Traffic) {
 // service has two types of counters. The test keeps all shards of busy under load, and sends nothing to
 // idle for long periods.
 type service struct {
-	backups    int
+	settings
 	busy, idle *troupe.Entities[any]
+}
+
+// settings are the fields of sharding.Config that the drills vary.
+type settings struct {
+	backups        int
+	save           bool
+	passivateAfter time.Duration // 0 means never
 }
 
 func main() {
@@ -111,18 +121,23 @@ func main() {
 	// Neither build sets an AppVersion. Placement would otherwise prefer one version during an update, and
 	// the test waits for equal shares, so that states move both ways between the versions.
 	troupe.Main(serviceName, troupe.Options{
+		Drivers: []persistence.Driver{postgres.Driver{}},
 		Flags: func(flags *flag.FlagSet) {
 			flags.IntVar(&s.backups, "backups", 1, "`number` of backups")
+			flags.BoolVar(&s.save, "save", false, "save the counters in the database")
+			flags.DurationVar(&s.passivateAfter, "passivate-after", 0, "idle `time` after which a counter stops (default never)")
 		},
 	}, s.setup)
 }
 
 func (s *service) setup(n *troupe.Node) error {
-	// Without backups, idle counters would be passivated. A new host receives all its shards at once,
-	// which keeps the test short.
+	// A new host receives all its shards at once, which keeps the test short.
 	cfg := sharding.Config[any]{
-		Role: hostRole, Shards: shards, PassivateAfter: -1, RebalanceEvery: time.Second, Placement: sharding.LeastShards{Relative: 1},
-		Backups: s.backups,
+		Role: hostRole, Shards: shards, RebalanceEvery: time.Second, Placement: sharding.LeastShards{Relative: 1},
+		Backups: s.backups, PassivateAfter: cmp.Or(s.passivateAfter, -1),
+	}
+	if s.save {
+		saveInDatabase(&cfg)
 	}
 	newCounter := func(*troupe.Entity) actor.Receiver[any] { return &counter{} }
 	errTypes := n.Register(troupe.Named[Increment]("backups.Increment.v1"), troupe.Named[Read]("backups.Read.v1"), troupe.Named[State]("backups.State.v1"),
