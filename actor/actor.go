@@ -39,6 +39,9 @@ type PostStopper interface {
 	// PostStop runs once, after the last message and after the children have stopped. At
 	// a restart it runs on the old actor, before its children are stopped, unless the
 	// actor is a [PreRestarter].
+	//
+	// For slow work, such as a last save, call [Await], which blocks here for at most 5 s. Work
+	// that [Go] or [AskThen] starts is cancelled when PostStop returns, and a warning is logged.
 	PostStop(ctx *Context)
 }
 
@@ -46,7 +49,7 @@ type PostStopper interface {
 // new instance.
 type PreRestarter interface {
 	// PreRestart runs on the actor that failed, before its children are stopped and a
-	// fresh actor takes its place.
+	// fresh actor takes its place. Like PostStop, it can wait for work only with [Await].
 	PreRestart(ctx *Context, cause error)
 }
 

@@ -28,6 +28,8 @@ const (
 	// ignoredWork would be accepted, but a stop doesn't wait for it: either the stop has the rule
 	// lifecycle.IgnoreTimerWork, or the counter of its kind is full.
 	ignoredWork
+	// lastHook is no kind of work. It is the value of cell.continues during PostStop and PreRestart.
+	lastHook
 )
 
 func (k workKind) isAccepted() bool { return k < backgroundWork }
@@ -63,6 +65,8 @@ func (w *acceptedWork) total() int { return int(w[requestWork]) + int(w[timerWor
 // must wait for it.
 func (c *cell) acceptWork(k *continuation) {
 	switch {
+	case c.isInLastHook():
+		c.acceptLastWork(k)
 	case (c.hasOrigin() || c.continues == ignoredWork) && c.timerRule() == lifecycle.IgnoreTimerWork:
 		k.kind = ignoredWork
 	case c.continues == backgroundWork || c.phase != running:
