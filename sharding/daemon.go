@@ -115,7 +115,7 @@ func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Ty
 		return fail(fmt.Errorf("KeepAliveEvery %v: want a positive time, or 0 for the default", cfg.KeepAliveEvery))
 	}
 	if cfg.Backups > 0 {
-		if err := checkState(sample, nil); err != nil {
+		if _, err := checkState(sample, nil); err != nil {
 			return fail(err)
 		}
 	}

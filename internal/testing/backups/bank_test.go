@@ -126,7 +126,9 @@ type bank struct {
 	*simtest.World
 	// configure changes the config of the processes that start from now on.
 	configure func(n *simtest.Node, cfg *sharding.Config[request])
-	regions   map[*cluster.Cluster]*sharding.Sharding[request]
+	// wrap replaces the actor of each account, unless it is nil.
+	wrap    func(id string, a *account) actor.Receiver[request]
+	regions map[*cluster.Cluster]*sharding.Sharding[request]
 	// founders is the number of nodes that form the cluster. All are seeds, because a node whose seeds have
 	// all left would start a second cluster, with accounts of its own.
 	founders int
@@ -187,7 +189,12 @@ func (b *bank) add(role string, options ...func(*simtest.Clustered)) *simtest.No
 func (b *bank) startAccounts(n *simtest.Node, cl *cluster.Cluster) {
 	cfg := sharding.Config[request]{
 		Name: "account", Role: host, Shards: 8, Backups: 1,
-		New: func(*sharding.Entity) actor.Receiver[request] { return &account{bank: b} },
+		New: func(e *sharding.Entity) actor.Receiver[request] {
+			if b.wrap != nil {
+				return b.wrap(e.ID(), &account{bank: b})
+			}
+			return &account{bank: b}
+		},
 	}
 	b.configure(n, &cfg)
 	r := cl.System().Registry()

@@ -23,12 +23,12 @@ func TestAClosedAccountStaysClosed(t *testing.T) {
 }
 
 func TestAnIdleEntityKeepsItsStateUnlessPassivateAfterIsSet(t *testing.T) {
-	inBank(t, 2, func(b *bank) {
+	withAndWithoutHooks(t, 2, func(b *bank) {
 		passivates := b.Seed()%2 == 0
 		if passivates {
 			b.configure = func(_ *simtest.Node, cfg *sharding.Config[request]) { cfg.PassivateAfter = time.Minute }
 		}
-		b.kill(b.open(hosts(3)...)[1]) // the states of its accounts now wait in the backup
+		b.kill(b.open(hosts(3)...)[1]) // without hooks, the states of its accounts now wait in the backup
 		b.Run(4 * time.Minute)
 		b.askAll(read)
 		if passivates && len(b.reopened) < accounts || !passivates && len(b.reopened) > 0 {
@@ -38,7 +38,7 @@ func TestAnIdleEntityKeepsItsStateUnlessPassivateAfterIsSet(t *testing.T) {
 }
 
 func TestStatesThatWaitAfterAMoveCountTowardsEntitiesMax(t *testing.T) {
-	inBank(t, 2, func(b *bank) {
+	withAndWithoutHooks(t, 2, func(b *bank) {
 		const limit, rounds, each = 16, 6, 40
 		b.configure = func(_ *simtest.Node, cfg *sharding.Config[request]) { cfg.EntitiesMax = limit }
 		nodes := b.open(host, host, web)[:2]
@@ -61,10 +61,10 @@ func TestStatesThatWaitAfterAMoveCountTowardsEntitiesMax(t *testing.T) {
 }
 
 func TestAFailingEntityDoesNotKeepTheOtherStatesOfItsShard(t *testing.T) {
-	inBank(t, 1, func(b *bank) {
+	withAndWithoutHooks(t, 1, func(b *bank) {
 		b.configure = func(_ *simtest.Node, cfg *sharding.Config[request]) { cfg.Shards, cfg.PassivateAfter = 1, time.Minute }
 		nodes := b.open(host, host, web)[:2]
-		for _, n := range nodes { // the shard moves, and its accounts don't start again
+		for _, n := range nodes { // the shard moves, and accounts without hooks don't start again
 			b.drain(n)
 			n.Do(b.region(n).Resume)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/handoff"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -31,6 +32,7 @@ func workloads() []workload {
 		{name: "durable message", setup: durableMessages, logged: "sender/poison"},
 		{name: "reminder", setup: reminders, logged: "alarm/poison"},
 		{name: "remembered entity", setup: rememberedEntities(0), logged: "poller/poison"},
+		{name: "entity with backups", setup: resumedEntities, logged: "uploader/poison"},
 		{name: "feed record", setup: feedRecords(false), logged: "meter/poison"},
 		{name: "feed decoder", setup: feedRecords(true), logged: "offset 1", ordered: true},
 		{name: "saga", setup: sagas, logged: "trip/poison"},
@@ -136,6 +138,32 @@ func rememberedEntities(after time.Duration) func(n *node) (submitFunc, error) {
 		}, sharding.Config[any]{Role: hostRole, Shards: 10, Remember: remember.New(n.machine.Store())})
 		return ordering(pollers), err
 	}
+}
+
+// uploader records its job in a state with backups, and works on it after each start.
+type uploader struct {
+	node *node
+	job  job
+}
+
+func (u *uploader) WarmState() handoff.State { return handoff.Of(&u.job) }
+
+func (u *uploader) PreStart(*actor.Context) error {
+	if u.job.ID != "" {
+		u.node.handle(u.job.ID)
+	}
+	return nil
+}
+
+func (u *uploader) Receive(ctx *actor.Context, msg any) {
+	u.job.ID = msg.(order).ID
+	sharding.WhenSafe(ctx, func() { u.node.handle(u.job.ID) })
+}
+
+func resumedEntities(n *node) (submitFunc, error) {
+	uploaders, err := troupe.Sharded(n.Node, "uploader", func(*troupe.Entity) actor.Receiver[any] { return &uploader{node: n} },
+		sharding.Config[any]{Role: hostRole, Shards: 10, Backups: 1})
+	return ordering(uploaders), err
 }
 
 func feedRecords(inDecoder bool) func(n *node) (submitFunc, error) {

@@ -55,7 +55,7 @@ type area struct {
 // area's default checks.
 func all() []mutant {
 	var out []mutant
-	for _, a := range []area{membership, roll, heartbeat, lifeline, decoders, downing, expulsion, removal, proof, lease, singleton, sharding, backups, saves, leaseFailover, bridging, persistence, gather, postgres, cassandra, overload, loadshed, saga, feed, outbox, reading, followers, stream} {
+	for _, a := range []area{membership, roll, heartbeat, lifeline, decoders, downing, expulsion, removal, proof, lease, singleton, sharding, backups, saves, hooks, leaseFailover, bridging, persistence, gather, postgres, cassandra, overload, loadshed, saga, feed, outbox, reading, followers, stream} {
 		for _, m := range a.mutants {
 			m.name = a.name + "/" + m.name
 			if len(m.checks) == 0 {

@@ -149,8 +149,8 @@ func (m *remembered) write(ctx *actor.Context) {
 	})
 }
 
-// trial is a start of a remembered entity that is announced to the other nodes, so that they can
-// blame the entity if this node crashes. It ends when the entity is idle.
+// trial is a start of a remembered or resumed entity that is announced to the other nodes, so that they
+// can blame the entity if this node crashes. It ends when the entity is idle.
 type trial struct {
 	id       string
 	attempt  *crashloop.Attempt

@@ -1,18 +1,19 @@
 package host
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 )
 
-// restoreNext starts the next batch of remembered entities.
-type restoreNext struct{}
+// This file starts the entities that no message has asked for: the remembered ones, or else the resumed
+// ones; see shard_resume.go. An entity that receives a message doesn't wait for its batch.
 
 const (
-	// restoreEvery is the time between the starts of two batches of remembered entities.
+	// restoreEvery is the time between the starts of two batches.
 	restoreEvery = 10 * time.Millisecond
-	// restoreRate is the maximum number of remembered entities that a node starts per second. It
+	// restoreRate is the maximum number of entities that a node starts per second in batches. It
 	// leaves processor time for entities that receive messages. Slow starts lower the rate further,
 	// because each batch of a shard waits for the one before.
 	restoreRate = 50_000
@@ -20,62 +21,86 @@ const (
 	restoreWait = time.Second
 )
 
-// restore starts the remembered entities in batches.
+// restore starts the entities of toRestore in batches.
 func (sh *shard) restore(ctx *actor.Context) {
 	if !sh.isRestoring(ctx.Now()) {
-		sh.beginTrials(ctx, sh.restoreBatchSize())
-		sh.restoreBatch(ctx)
+		size := sh.restoreBatchSize()
+		sh.beginTrials(ctx, size)
+		sh.restoreBatch(ctx, size)
 	}
 	if len(sh.toRestore) > 0 {
-		ctx.After(restoreEvery, restoreNext{})
+		ctx.AfterKey(restoreNext{}, restoreEvery, restoreNext{})
 	} else {
+		sh.toRestore = nil // frees the ids
 		sh.relocate(ctx, 0)
 	}
 }
 
-// isRestoring reports whether the latest batch is still starting. An entity that takes too long
-// doesn't delay the others.
-func (sh *shard) isRestoring(now time.Time) (starting bool) {
-	if r := sh.lastRestored; r != nil {
-		sh.with(func(*entitySet) { starting = r.life.IsStarting() && now.UnixNano()-r.since <= int64(restoreWait) })
+// isRestoring reports whether the next batch has to wait, which it does while the latest one is still
+// starting. An entity that takes too long doesn't delay the others.
+func (sh *shard) isRestoring(now time.Time) bool {
+	sh.with(func(s *entitySet) {
+		sh.restoring = slices.DeleteFunc(sh.restoring, func(r *record) bool {
+			return !r.life.IsStarting() && !(sh.settings.Resumes && s.isResuming(r))
+		})
+	})
+	waited := now.Sub(sh.restoredAt)
+	if len(sh.restoring) > 0 && waited >= restoreEvery {
+		sh.pace = 1
 	}
-	return starting
+	if waited > restoreWait {
+		sh.restoring = nil
+	}
+	// A resumed entity may be idle, so it must not take the memory that messages need.
+	return len(sh.restoring) > 0 || sh.settings.Resumes && sh.buffer.account.IsExhausted()
 }
 
-// restoreBatchSize returns this shard's part of restoreRate for one batch.
+// restoreBatchSize returns the size of the next batch, which is at most this shard's part of restoreRate.
 func (sh *shard) restoreBatchSize() int {
-	return max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load())))
+	size := max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load())))
+	if sh.settings.Resumes {
+		return min(size, sh.resumedBatchSize())
+	}
+	return size
 }
 
-// restoreBatch starts the next batch, and sets aside the entities that belong to another shard under
-// the current settings.
-func (sh *shard) restoreBatch(ctx *actor.Context) {
-	size := min(len(sh.toRestore), sh.restoreBatchSize())
+// restoreBatch starts the next batch, and sets aside the remembered entities that belong to another shard
+// under the current settings.
+func (sh *shard) restoreBatch(ctx *actor.Context, size int) {
+	size = min(len(sh.toRestore), size)
 	batch := sh.toRestore[:size]
 	sh.toRestore = sh.toRestore[size:]
 	var own []string
 	for _, id := range batch {
-		if !sh.remembered.stored[id] {
-			continue // the entity has passivated itself meanwhile
-		}
-		switch shard, err := sh.table.IsolatedShardOf(id); {
-		case err != nil:
-			// The dead letter reports the invalid id. The entity stays in the store.
-			_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil)
-		case shard != sh.number:
-			sh.toRelocate = append(sh.toRelocate, id)
-		default:
+		if sh.isToRestore(id) && (sh.settings.Resumes || sh.checkShardOf(id)) {
 			own = append(own, id)
 		}
 	}
 	sh.restoreGuarded(ctx, own)
 }
 
+// checkShardOf reports whether a remembered entity belongs to this shard. If it belongs to another one,
+// it is set aside for its relocation.
+func (sh *shard) checkShardOf(id string) bool {
+	shard, err := sh.table.IsolatedShardOf(id)
+	if err != nil {
+		// The dead letter reports the invalid id. The entity stays in the store.
+		_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil)
+	} else if shard != sh.number {
+		sh.toRelocate = append(sh.toRelocate, id)
+	}
+	return err == nil && shard == sh.number
+}
+
 // resumeRestoring starts the entities that were skipped during a hand-off that has been cancelled.
 func (sh *shard) resumeRestoring(ctx *actor.Context) {
 	ids := sh.unrestored
 	sh.unrestored = nil
-	sh.restoreGuarded(ctx, ids)
+	if sh.settings.Resumes {
+		sh.statesArrived(ctx, ids...)
+	} else {
+		sh.restoreGuarded(ctx, ids)
+	}
 }
 
 // restoreAnnounced queues a batch whose start the other members now know of. Several batches may

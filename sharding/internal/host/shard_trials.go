@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
-// A remembered entity starts by itself on each new host. If its start, or the work that it resumes,
-// crashes the process, package crashloop delays the next such start. A message still starts the
+// A remembered or resumed entity starts by itself on each new host. If its start, or the work that it
+// resumes, crashes the process, package crashloop delays the next such start. A message still starts the
 // entity at once, so an entity that is blamed by mistake keeps answering.
 
 const (
@@ -33,13 +33,17 @@ type (
 	checkTrials      struct{} // also the key of its timer
 )
 
-// startOf describes the start of a remembered entity for the protection against crash loops.
+// startOf describes the start of an entity for the protection against crash loops.
 func (sh *shard) startOf(id string) crashloop.Item {
-	name := "the start of remembered entity " + sh.settings.Name + "/" + id
+	kind := "remembered"
+	if sh.settings.Resumes {
+		kind = "backed-up"
+	}
+	name := "the start of " + kind + " entity " + sh.settings.Name + "/" + id
 	return crashloop.Item{Source: name, Name: name}
 }
 
-// restoreGuarded starts remembered entities now, after their announcement, or after their delay.
+// restoreGuarded starts entities now, after their announcement, or after their delay.
 func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
 	var allowed, delayed []string
 	for _, id := range ids {
@@ -74,7 +78,7 @@ func (sh *shard) readDeadlines(ctx *actor.Context, ids []string) {
 	})
 }
 
-// restoreDelayed starts a remembered entity if its delay is over, and otherwise waits for that.
+// restoreDelayed starts an entity if its delay is over, and otherwise waits for that.
 func (sh *shard) restoreDelayed(ctx *actor.Context, m restoreDelayed) {
 	if delay := sh.guard.CheckWithDeadline(sh.startOf(m.id), m.deadline); delay != nil {
 		ctx.After(max(0, delay.Until.Sub(ctx.Now())), m)
@@ -83,7 +87,7 @@ func (sh *shard) restoreDelayed(ctx *actor.Context, m restoreDelayed) {
 	sh.restoreAllowed(ctx, []string{m.id})
 }
 
-// restoreAllowed starts remembered entities that aren't delayed, now or after their announcement.
+// restoreAllowed starts entities that aren't delayed, now or after their announcement.
 func (sh *shard) restoreAllowed(ctx *actor.Context, ids []string) {
 	var trials []*trial
 	for _, id := range ids {
@@ -126,22 +130,46 @@ func (sh *shard) beginTrials(ctx *actor.Context, size int) {
 	}
 }
 
-// restoreNow starts a remembered entity, unless it runs or has passivated itself meanwhile.
+// isToRestore reports whether an entity still has to start without a message. It may have passivated
+// itself since it was listed.
+func (sh *shard) isToRestore(id string) bool {
+	if sh.settings.Resumes {
+		return sh.hasStateToResume(id)
+	}
+	return sh.remembered.stored[id]
+}
+
+// restoreNow starts an entity, unless it runs or has passivated itself meanwhile.
 func (sh *shard) restoreNow(ctx *actor.Context, id string) {
+	if !sh.isToRestore(id) {
+		return
+	}
 	var r *record
 	sh.with(func(s *entitySet) {
 		switch {
-		case !sh.remembered.stored[id] || s.records.get(id) != nil || s.isHeld(id):
+		case s.records.get(id) != nil || s.isHeld(id):
 		case s.handOff.IsClosed(): // if the hand-off is cancelled, nobody else starts the entity
 			sh.unrestored = append(sh.unrestored, id)
 		default:
 			r = s.add(id)
+			if sh.settings.Resumes {
+				sh.admitResumed(s, r)
+			}
 		}
 	})
 	if r != nil {
-		sh.lastRestored = r
+		sh.noteRestored(r, ctx.Now())
 		sh.start(ctx, r)
 	}
+}
+
+// noteRestored adds an entity to the latest batch.
+func (sh *shard) noteRestored(r *record, now time.Time) {
+	if !sh.settings.Resumes {
+		sh.restoring = sh.restoring[:0] // the last entity stands for the batch
+	}
+	sh.restoring, sh.restoredAt = append(sh.restoring, r), now
+	sh.pace++ // so each batch doubles it
 }
 
 // endIdleTrials ends the trials of the entities that have become idle.
