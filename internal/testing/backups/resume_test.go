@@ -284,3 +284,55 @@ func TestAResumedStartThatFailsIsNotRepeatedAndKeepsTheStateUntilItIsIdle(t *tes
 		require.Zero(b.T(), b.mustAsk(1, request{}).Balance)
 	})
 }
+
+// shelf is a store of states. Only one process uses each state at a time, so it checks no versions.
+type shelf struct {
+	states map[string]*accountState
+	saves  int
+	isDown bool
+}
+
+func (s *shelf) Load(_ context.Context, id string) (*accountState, string, error) {
+	if s.states[id] == nil {
+		return nil, "", nil
+	}
+	return new(*s.states[id]), "loaded", nil
+}
+
+func (s *shelf) Save(_ context.Context, id string, state *accountState, _ string) (string, error) {
+	if s.isDown {
+		return "", errors.New("the shelf is down")
+	}
+	s.states[id] = state
+	s.saves++
+	return strconv.Itoa(s.saves), nil
+}
+
+// deleting is a watched account that deletes its state when it is closed.
+type deleting struct{ *watched }
+
+func (d deleting) Receive(ctx *actor.Context, r request) {
+	if r.Do != closeAccount {
+		d.watched.Receive(ctx, r)
+		return
+	}
+	actor.Reply(ctx, r, d.statement())
+	sharding.Delete(ctx)
+}
+
+func TestSavedEntitiesResumeUnlessTheyAreDeleted(t *testing.T) {
+	inBank(t, 2, func(b *bank) {
+		br, store := b.watchHooks(), &shelf{states: map[string]*accountState{}}
+		b.wrap = func(id string, a *account) actor.Receiver[request] { return deleting{&watched{a, br, id}} }
+		owner := br.openOnOneShard(accounts, func(cfg *sharding.Config[request]) { cfg.Save = sharding.In(store) })
+		b.Run(5 * time.Second)
+		store.isDown = true // so the deletion stays in the backup
+		b.mustAsk(3, request{Do: closeAccount})
+		b.kill(owner)
+		br.until("the accounts have started", time.Minute, func() bool { return len(br.starts) >= accounts-1 })
+		store.isDown = false
+		b.Run(30 * time.Second)
+		require.NotContains(b.T(), br.starts, "3")
+		require.Nil(b.T(), store.states["3"])
+	})
+}

@@ -5,6 +5,7 @@ import "time"
 var (
 	lastHookTests = check{"./actor -run PostStop", time.Minute}
 	resumeSim     = check{"./internal/testing/backups -run Resume|Hooks|PostStop", 2 * time.Minute}
+	passivateSim  = check{"./internal/testing/backups -run Passivat|Closing|Forgotten", 2 * time.Minute}
 	resumeCrashes = check{"./internal/testing/crashes -run DelayedAndNamed/entity_with_backups", 2 * time.Minute}
 )
 
@@ -51,5 +52,23 @@ var hooks = area{
 		new:    "\t\tif sh.guard.Active() && !sh.settings.Resumes {\n",
 		breaks: "one state crashes one host after another",
 		checks: []check{resumeCrashes},
+	}, {
+		name: "change-behind-passivate-is-dropped", file: "sharding/internal/host/entity_backups.go",
+		old:    "how, left = outlet.Kept, revivedState",
+		new:    "left = revivedState",
+		breaks: "an answered change is dropped with the state of a passivating entity",
+		checks: []check{passivateSim},
+	}, {
+		name: "change-behind-passivate-is-not-copied", file: "sharding/internal/outlet/capture.go",
+		old:    "o.HasPassivated() && !o.IsRevived()",
+		new:    "o.HasPassivated()",
+		breaks: "a crash loses a change that a passivating entity has answered",
+		checks: []check{passivateSim},
+	}, {
+		name: "read-behind-passivate-revives", file: "sharding/internal/outlet/passivate.go",
+		old:    "return err != nil || !bytes.Equal(",
+		new:    "return err == nil || !bytes.Equal(",
+		breaks: "a poll brings back a session that has ended",
+		checks: []check{passivateSim},
 	}},
 }

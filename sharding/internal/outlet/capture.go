@@ -36,6 +36,8 @@ type source struct {
 	variable warm.State
 	keeper   Keeper
 	last     []byte // the latest state that was put
+	// passivation is nil until the entity calls sharding.Passivate.
+	passivation *passivation
 }
 
 // Keeper returns the outlet's keeper, or nil after [Outlet.End].
@@ -45,7 +47,7 @@ func (o *Outlet) Keeper() Keeper { return o.source.keeper }
 func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 	switch {
 	case !turn.IsIntact(): // End follows
-	case turn.IsRetiring() && !o.group.Saved:
+	case !o.group.Saved && (turn.IsRetiring() || o.HasPassivated() && !o.IsRevived()):
 		o.put(nil)
 	default:
 		turn.Protect(o.current)

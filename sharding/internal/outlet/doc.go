@@ -20,3 +20,4 @@ package outlet
 // Each Outlet has a lock. Nothing is sent and no Keeper is called while it is held.
 //
 // Start reading with outlet.go, where answers wait, and then capture.go, which encodes a state.
+// passivate.go decides whether a state outlasts a call of sharding.Passivate.

@@ -55,7 +55,12 @@ func (g *Group) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, variable
 }
 
 // Touch implements lifecycle.Outlet.
-func (o *Outlet) Touch() {
+func (o *Outlet) Touch() { o.touch(false) }
+
+func (o *Outlet) touch(isMessage bool) {
+	if o.HasPassivated() {
+		o.watchChanges(isMessage)
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.dirty = true
@@ -67,7 +72,7 @@ func (o *Outlet) Touch() {
 // TouchFor implements lifecycle.Outlet. If msg contains a delivery, the entity may confirm it although
 // another actor is its consumer.
 func (o *Outlet) TouchFor(msg any) {
-	o.Touch()
+	o.touch(true)
 	if a := o.group.attempts.First(msg); a != nil {
 		a.AwaitCopy(o)
 	}
