@@ -19,7 +19,8 @@ type outletMark struct {
 	isForwarded bool
 }
 
-// marksMax limits the marks of an ask that passes through many entities of one node. The oldest are forgotten.
+// marksMax limits the marks of an ask that many entities of one node forward to each other. The oldest mark with
+// isForwarded is then forgotten. The other marks stay, because their entities may have given the ref to any code.
 const marksMax = 16
 
 // scopeOfAsk is like askScopeOf, but also works for a remote ask whose deadline is unknown.
@@ -56,7 +57,10 @@ func setMark(p *process, mark outletMark) {
 	}
 	s.update(func(next *scopeState) {
 		others := marksWithout(next.marks, mark.outlet)
-		next.marks = append(others[max(len(others)+1-marksMax, 0):], mark)
+		if i := slices.IndexFunc(others, func(m outletMark) bool { return m.isForwarded }); i >= 0 && len(others) >= marksMax {
+			others = slices.Delete(others, i, i+1)
+		}
+		next.marks = append(others, mark)
 	})
 }
 
