@@ -9,8 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/testing/frozen"
 	"github.com/troupe-go/troupe/management"
+	"github.com/troupe-go/troupe/sharding"
 )
 
 // TestAnswersAreAsDescribed checks the server against openapi.yaml, and this test checks openapi.yaml
@@ -103,6 +105,10 @@ func TestMetricsAreAPI(t *testing.T) {
 	inShop(t, func(nodes []*node, d *description) {
 		// The metrics of backups have labels only once a shard has a holder.
 		hosts := []padHost{startPads(d.t, nodes[0].cl, 1), startPads(d.t, nodes[1].cl, 1)}
+		_, err := sharding.Start(nodes[0].cl, sharding.Config[write]{
+			Name: "savedpad", Save: sharding.In(&padStore{}), New: func(*sharding.Entity) actor.Receiver[write] { return &pad{} },
+		})
+		require.NoError(d.t, err)
 		time.Sleep(5 * time.Second)
 		hosts[0].writeAll()
 		var lines []string

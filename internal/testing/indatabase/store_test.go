@@ -148,7 +148,7 @@ func TestAStateThatIsTooLargeFailsLikeADurableState(t *testing.T) {
 			half := strings.Repeat("x", persistence.PayloadMax/2)
 			s.edit("ada", edit{Add: half})
 			_, err := s.ask("ada", edit{Add: half})
-			require.ErrorContains(t, err, codec.ErrTooLarge.Error())
+			require.ErrorIs(t, err, codec.ErrTooLarge)
 			require.Len(t, s.edit("ada", edit{}), 1)
 			require.Len(t, s.stored("ada"), 1)
 		})

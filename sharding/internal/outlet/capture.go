@@ -58,7 +58,9 @@ func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 func (o *Outlet) putCurrent() error {
 	state, err := warm.EncodeLike(o.group.sys, o.source.last, o.source.variable)
 	if err == nil {
-		state, err = o.source.keeper.Prepare(state)
+		if state, err = o.source.keeper.Prepare(state); err != nil {
+			o.blameLastRequest(o.group.notSafe(err))
+		}
 	}
 	if err != nil {
 		o.fail(err)
@@ -72,7 +74,7 @@ func (o *Outlet) putCurrent() error {
 func (o *Outlet) put(state []byte) {
 	o.mu.Lock()
 	o.copies++
-	o.dirty, o.overdue, o.visiting = false, false, false
+	o.dirty, o.overdue, o.visiting, o.messages = false, false, false, 0
 	c := Copy{o, o.copies}
 	o.mu.Unlock()
 	o.source.last = state

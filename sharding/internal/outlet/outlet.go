@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Outlet copies the state of one incarnation of an entity, and holds back its answers until then. It
@@ -24,6 +25,7 @@ type Outlet struct {
 	copies, settled uint64
 	safe            uint64      // the number of the latest copy that is safe
 	dirty           bool        // whether the state may have changed since the latest copy
+	messages        int         // how many messages the entity has handled since then
 	overdue         bool        // whether it must be copied although no answer waits
 	timer           actor.Timer // makes it overdue; nil unless it is running
 	visiting        bool        // whether the entity has been asked for its state
@@ -64,6 +66,9 @@ func (o *Outlet) touch(isMessage bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.dirty = true
+	if isMessage {
+		o.messages++
+	}
 	if o.timer == nil {
 		o.timer = o.group.sys.Clock().AfterFunc(o.group.Every, o.intervalOver)
 	}
@@ -254,6 +259,20 @@ func (o *Outlet) Abort(cause error) {
 			turn.Protect(func() error { return o.group.notSafe(cause) })
 		}
 	})
+}
+
+// blameLastRequest makes cause the answer to the entity's last request, if no other can have led to a state that
+// its keeper refuses. That request then certainly had no effect, and repeating it wouldn't help.
+func (o *Outlet) blameLastRequest(cause error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	last := len(o.answers) - 1
+	isAlone := last >= 0 && o.answers[last].copy > o.copies && (last == 0 || o.answers[last-1].copy <= o.copies)
+	if o.messages == 1 && isAlone && o.answers[last].then == nil {
+		a := &o.answers[last]
+		_, carried := wire.Split(a.Msg)
+		a.Msg, a.copy = carried.On(actor.Failure{Err: cause}), o.copies
+	}
 }
 
 // fail fails the answers that wait for a copy that hasn't been made, and all later ones.
