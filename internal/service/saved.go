@@ -43,8 +43,8 @@ func (InDatabase) Preparer(string, []byte, *warm.Losses) warm.Preparer {
 // type of durable states.
 type SavedType struct {
 	*StoredType
-	// Store is the value for sharding.Config.Save.
-	Store    sharding.Saving
+	// Store replaces InDatabase in the config of the sharding.
+	Store    warm.Store
 	newActor func(*sharding.Entity) any // the program's factory
 }
 

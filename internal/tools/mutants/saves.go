@@ -42,7 +42,7 @@ var saves = area{
 		breaks: "a graceful stop of all hosts loses answered changes",
 	}, {
 		name: "empty-state-is-written", file: "sharding/internal/saver/keeper.go",
-		old:    "state == nil && variable.IsEmpty()",
+		old:    "state == nil && warm.IsEmpty(variable)",
 		new:    "false",
 		breaks: "a read of a mistyped id creates a row",
 	}, {

@@ -36,7 +36,7 @@ func (s *Shard) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, id strin
 		return nil, err
 	}
 	k := &keeper{entry: e, variable: variable, prepare: s.store.Preparer(id, state, s.losses), kept: state}
-	k.isBlank = state == nil && variable.IsEmpty()
+	k.isBlank = state == nil && warm.IsEmpty(variable)
 	if k.initial, err = warm.Encode(s.sys, variable); err != nil {
 		return nil, err
 	}
