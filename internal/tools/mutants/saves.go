@@ -27,8 +27,8 @@ var saves = area{
 		breaks: "an outage loses changes that were answered from a copy",
 	}, {
 		name: "conflict-is-won-without-proof", file: "sharding/internal/saver/call.go",
-		old:    "\t\terr = e.proveOwnership(ctx)\n",
-		new:    "",
+		old:    "e.proveOwnership(ctx); err != nil",
+		new:    "ctx.Err(); err != nil",
 		breaks: "a replaced host overwrites the states of its successor",
 	}, {
 		name: "write-behind-has-no-limit", file: "sharding/internal/saver/saver.go",

@@ -113,21 +113,24 @@ func (e *entry) write(ctx context.Context, w warm.Write, mayReplace bool) (versi
 	if !errors.Is(err, warm.ErrConflict) {
 		return version, err
 	}
-	s.noteConflict()
 	if len(e.inDoubt) == 0 && !mayReplace {
+		s.noteConflict()
 		return "", err
 	}
 	found, version, err := s.store.Load(ctx, s.sys, e.key())
-	switch {
-	case err != nil:
-	case slices.Contains(e.inDoubt, s.hash(found)):
-	case mayReplace:
-		err = e.proveOwnership(ctx)
-	default:
-		err = warm.ErrConflict
-	}
 	if err != nil {
 		return "", err
+	}
+	if stored := s.hash(found); !slices.Contains(e.inDoubt, stored) {
+		if stored != s.hash(w.State) { // the former host has often saved this very state after it passed it on
+			s.noteConflict()
+		}
+		if !mayReplace {
+			return "", warm.ErrConflict
+		}
+		if err := e.proveOwnership(ctx); err != nil {
+			return "", err
+		}
 	}
 	w.Replaces = version
 	return e.attempt(ctx, w)
