@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/handoff"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/sharding"
@@ -176,6 +177,9 @@ type town struct {
 	announced []int
 	// extend, unless it is nil, runs in the setup of each node, before the meters start with the config c.
 	extend func(n *troupe.Node, c *sharding.Config[order])
+	// These default to the actor meter and its state.
+	factory  func(*troupe.Entity) actor.Receiver[order]
+	dialType codec.Registration
 }
 
 // withoutSave is the role of hosts that lack the setting.
@@ -189,6 +193,8 @@ func inTown(t *testing.T, seeds int, modes []mode, script func(w *town)) {
 				w := &town{World: world, mode: m, table: &table{rows: map[string]row{}}, meters: map[*troupe.Node]*troupe.Entities[order]{}}
 				w.table.service = simtest.NewService(world, "table", w.table.serve)
 				w.config = sharding.Config[order]{Role: "host", Shards: 6, Backups: m.backups}
+				w.factory = func(*troupe.Entity) actor.Receiver[order] { return &meter{w.initial, w} }
+				w.dialType = troupe.Named[dial]("Dial")
 				w.sim = troupetest.Simulate(world, w.setUp)
 				script(w)
 			})
@@ -197,7 +203,7 @@ func inTown(t *testing.T, seeds int, modes []mode, script func(w *town)) {
 }
 
 func (w *town) setUp(n *troupe.Node) (err error) {
-	if err := n.Register(troupe.Named[order]("Order"), troupe.Named[reading]("Reading"), troupe.Named[dial]("Dial")); err != nil {
+	if err := n.Register(troupe.Named[order]("Order"), troupe.Named[reading]("Reading"), w.dialType); err != nil {
 		return err
 	}
 	c := w.config
@@ -211,7 +217,7 @@ func (w *town) setUp(n *troupe.Node) (err error) {
 	if w.extend != nil {
 		w.extend(n, &c)
 	}
-	w.meters[n], err = troupe.Sharded(n, "meter", func(*troupe.Entity) actor.Receiver[order] { return &meter{w.initial, w} }, c)
+	w.meters[n], err = troupe.Sharded(n, "meter", w.factory, c)
 	return err
 }
 

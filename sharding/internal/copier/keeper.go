@@ -29,12 +29,21 @@ func (k *keeper) Prepare(state []byte) ([]byte, error) {
 }
 
 func (k *keeper) Put(state []byte, c outlet.Copy) {
+	if state == nil && k.version.Erases {
+		state = k.version.Continue(nil) // the next host with a store must learn of the deletion
+	}
 	if bytes.Equal(state, k.last) { // the answers still need the proof that this host owns the entity
 		k.shard.put(waiter{copy: c})
 		return
 	}
 	k.last = state
 	k.shard.put(waiter{copy: c}, backup.Change{ID: k.id, State: state})
+}
+
+// Delete matters only while the setting Save is being turned on, if the state has come from a host that has it.
+func (k *keeper) Delete() error {
+	k.version.Erases = k.version.HasVersion
+	return nil
 }
 
 func (*keeper) Close(outlet.Ending) {}

@@ -21,7 +21,7 @@ const (
 	ServedLate                 // the actor is given messages although it was asked to stop
 	StopWithdrawn              // a cancelled hand-off withdraws its request to stop the actor
 	Resume                     // the shard continues after a cancelled hand-off
-	PostStop                   // the actor's PostStop has run
+	PostStop                   // the actor's PostStop is about to run
 	MailboxClosed              // the actor has returned its unhandled messages
 	Terminated                 // the shard has received the actor's Terminated
 	TimerExpired               // the timer of the phase BackingOff or Dormant has expired

@@ -14,9 +14,9 @@ const (
 	// Moving is like Passivating, for an entity that was active when its shard's hand-off began.
 	// There may be a million of those, so the shard counts them instead of watching each one.
 	Moving
-	Passivated // PostStop has run after Passivating
-	Moved      // PostStop has run after Moving
-	Exited     // PostStop has run although nobody asked: the actor has failed or stopped itself
+	Passivated // PostStop has begun after Passivating
+	Moved      // PostStop has begun after Moving
+	Exited     // PostStop has begun although nobody asked: the actor has failed or stopped itself
 	Stopped    // the actor is gone, and the shard's hand-off prevents a normal restart
 	BackingOff // the entity has failed, and may not start until its backoff is over
 	Dormant    // the backoff is over, but the entity's failures still count towards the next one
@@ -63,7 +63,7 @@ func (s State) Phase() Phase { return s.phase }
 // HasActor reports whether the entity has an actor whose end the host still has to observe.
 func (s State) HasActor() bool { return s.phase >= Starting && s.phase <= Exited }
 
-// IsAlive reports whether the entity has an actor that hasn't run its PostStop yet.
+// IsAlive reports whether the entity has an actor that hasn't begun its PostStop yet.
 func (s State) IsAlive() bool { return s.phase >= Starting && s.phase <= Moving }
 
 // IsStarting reports whether the phase is [Waiting] or [Starting].

@@ -15,6 +15,8 @@ type Keeper interface {
 	// Put keeps a result of Prepare, or removes the state if that is nil. It calls c.Done when this
 	// and all earlier states are safe, or can't be.
 	Put(kept []byte, c Copy)
+	// Delete prepares the removal of the state from the store; see sharding.Delete.
+	Delete() error
 	// Close is called after the last Put.
 	Close(Ending)
 }
@@ -40,18 +42,54 @@ type source struct {
 	passivation *passivation
 }
 
-// Keeper returns the outlet's keeper, or nil after [Outlet.End].
-func (o *Outlet) Keeper() Keeper { return o.source.keeper }
-
 // captureOnTurn runs between two messages of the entity.
 func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
 	switch {
 	case !turn.IsIntact(): // End follows
-	case !o.group.Saved && (turn.IsRetiring() || o.HasPassivated() && !o.IsRevived()):
+	case o.dropsState(turn):
 		o.put(nil)
 	default:
 		turn.Protect(o.current)
 	}
+}
+
+func (o *Outlet) dropsState(turn lifecycle.Hosted[actor.PID]) bool {
+	return !o.group.Saved && (turn.IsRetiring() || o.HasPassivated() && !o.IsRevived())
+}
+
+// CopyBeforeStop is called before the entity's PostStop, so that the answers of its last messages don't wait
+// for the end of that hook.
+func (o *Outlet) CopyBeforeStop(turn lifecycle.Hosted[actor.PID]) {
+	o.mu.Lock()
+	isAwaited := o.awaitsNextCopy()
+	o.mu.Unlock()
+	if !isAwaited {
+		return
+	}
+	var state []byte
+	var err error
+	if !o.dropsState(turn) {
+		state, err = o.encode()
+	}
+	if err == nil { // otherwise End reports the error
+		o.put(state)
+		o.Touch() // PostStop may change the state, and answer
+	}
+}
+
+// encode returns the state in the form that is kept. Unlike putCurrent, it survives a faulty serializer.
+func (o *Outlet) encode() ([]byte, error) {
+	state, err := warm.Encode(o.group.sys, o.source.variable)
+	if err != nil {
+		return nil, err
+	}
+	return o.source.keeper.Prepare(state)
+}
+
+// Delete reports that the entity has called sharding.Delete.
+func (o *Outlet) Delete() error {
+	o.Touch()
+	return o.source.keeper.Delete()
 }
 
 // putCurrent copies the state of the running entity. It fails if that can't be encoded or kept.
@@ -104,9 +142,7 @@ func (o *Outlet) End(how Ending) (state []byte, err error) {
 	case how == Failed:
 		err = errEntityFailed
 	case how == Kept || o.group.Saved:
-		if state, err = warm.Encode(o.group.sys, o.source.variable); err == nil {
-			state, err = o.source.keeper.Prepare(state)
-		}
+		state, err = o.encode()
 	}
 	if err != nil {
 		o.fail(err)

@@ -185,7 +185,7 @@ func (o *Outlet) hold(held heldAnswer) bool {
 // unlockAndContinue asks the entity for its state if a copy is needed and none is on its way, and sends the
 // answers that are settled.
 func (o *Outlet) unlockAndContinue() {
-	isNeeded := o.overdue || len(o.answers) > 0 && o.answers[len(o.answers)-1].copy > o.copies
+	isNeeded := o.overdue || o.awaitsNextCopy()
 	visits := isNeeded && !o.ended && !o.visiting && o.settled == o.copies
 	sends := !o.sending && o.hasSettledAnswer()
 	o.visiting, o.sending = o.visiting || visits, o.sending || sends
@@ -196,6 +196,11 @@ func (o *Outlet) unlockAndContinue() {
 	if sends {
 		o.sendSettled()
 	}
+}
+
+// awaitsNextCopy reports whether an answer waits for a copy that hasn't been made.
+func (o *Outlet) awaitsNextCopy() bool {
+	return len(o.answers) > 0 && o.answers[len(o.answers)-1].copy > o.copies
 }
 
 func (o *Outlet) hasSettledAnswer() bool { return len(o.answers) > 0 && o.answers[0].copy <= o.settled }
@@ -267,7 +272,7 @@ func (o *Outlet) blameLastRequest(cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	last := len(o.answers) - 1
-	isAlone := last >= 0 && o.answers[last].copy > o.copies && (last == 0 || o.answers[last-1].copy <= o.copies)
+	isAlone := o.awaitsNextCopy() && (last == 0 || o.answers[last-1].copy <= o.copies)
 	if o.messages == 1 && isAlone && o.answers[last].then == nil {
 		a := &o.answers[last]
 		_, carried := wire.Split(a.Msg)

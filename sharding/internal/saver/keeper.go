@@ -135,19 +135,14 @@ func (k *keeper) Close(how outlet.Ending) {
 	k.entry.step(event, occasion{})
 }
 
-// Delete resets the state of the entity with the outlet o to what its factory has returned. Until that changes,
-// the entity has no state in the store. Call it on the entity's turn. It does nothing unless the type is saved.
-func Delete(o *outlet.Outlet) error {
-	k, isSaved := o.Keeper().(*keeper)
-	if !isSaved {
-		return nil
-	}
+// Delete resets the state to what the entity's factory has returned. Until that changes, the entity has no state
+// in the store.
+func (k *keeper) Delete() error {
 	s := k.entry.shard
 	if err := warm.Decode(s.sys, k.variable, k.initial); err != nil {
 		return fmt.Errorf("reset the state to that of the factory: %w", err)
 	}
 	k.isBlank, k.erases = true, k.erases || k.last != nil
 	k.prepare = s.store.Preparer(k.entry.id, nil, s.losses) // a later state must not inherit unknown fields
-	o.Touch()
 	return nil
 }
