@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270110075417-1833e2826c77
+	github.com/troupe-go/troupe v0.0.0-20270110140230-9a2b8cef8897
 	go.uber.org/goleak v1.3.0
 	modernc.org/sqlite v1.64.0
 )
