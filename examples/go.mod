@@ -13,12 +13,12 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.36.0
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270110112046-9cfa63a6f3e9
+	github.com/troupe-go/troupe v0.0.0-20270110140230-9a2b8cef8897
 	github.com/troupe-go/troupe/httpapi v0.0.0-20270110075424-9915505b735e
 	github.com/troupe-go/troupe/kafka v0.0.0-20270110075424-9915505b735e
 	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270110075424-9915505b735e
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270110075424-9915505b735e
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270110075424-9915505b735e
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270110140235-4420567c3356
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270110140235-4420567c3356
 	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270110075424-9915505b735e
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
