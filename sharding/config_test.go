@@ -17,7 +17,7 @@ func TestSettingsHaveEveryFieldOfTheConfigButTheFactory(t *testing.T) {
 		ShardOf: func(string) int { return 0 }, BufferMax: 1, HandOffTimeout: 1, Backoff: actor.Backoff{Min: 1}, Options: []actor.SpawnOption{},
 		Placement: LeastShards{}, Weight: 1, RebalanceEvery: 1, RemovalMargin: 1, Remember: struct{ EntityStore }{}, Leases: struct{ lease.Store }{},
 		WorkMax: 1, LingerTimeout: 1, WholeShards: true, SplitShards: true, LeaseFailover: true, LeasePerShard: true, RetryEvery: 1,
-		Backups: 1, BackupEvery: 1, AnswerBeforeBackup: true,
+		Backups: 1, BackupEvery: 1, AnswerBeforeBackup: true, Save: In[string](nil),
 	}
 	for field, value := range reflect.ValueOf(*cfg.settings()).Fields() {
 		require.Equal(t, field.Name == "New", value.IsZero(), field.Name)

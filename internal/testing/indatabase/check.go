@@ -72,7 +72,7 @@ func (s *shop) mentions(id, text string) bool {
 
 // checkStaleWriters calls the store as hosts do that haven't noticed a deletion or a new owner.
 func (s *shop) checkStaleWriters() {
-	t, ctx, store := s.t, s.t.Context(), s.baskets.Config().Save
+	t, ctx, store := s.t, s.t.Context(), warm.Reveal(s.baskets.Config().Save)
 	former := warm.Key{Type: "basket", ID: "dora", Epoch: s.stored("new")[0].Epoch}
 	state, err := warm.Encode(s.sys, warm.Of(&basket{[]string{"secret"}}))
 	require.NoError(t, err)
@@ -97,7 +97,11 @@ func (s *shop) checkStaleWriters() {
 	require.NoError(t, err)
 	require.Nil(t, found)
 	require.Equal(t, deleted, current)
-	refuses(warm.ErrFenced, "", version, deleted)
+	state, err = warm.Encode(s.sys, warm.Of(&basket{[]string{"tea"}}))
+	require.NoError(t, err)
+	current, err = store.Save(ctx, s.sys, next, warm.Write{State: state, Replaces: current})
+	require.NoError(t, err)
+	refuses(warm.ErrFenced, "", version, deleted, current)
 	require.False(t, s.mentions("dora", "secret"))
 	s.created = int64(next.Epoch.Cluster)
 }
