@@ -930,11 +930,13 @@ sharding:
   # backups is the number of other hosts that keep a copy of each entity's warm state (see package
   # handoff): 0 or 1. With 1, an entity's answers wait until the copy is made, and whatever it has
   # answered survives the loss of any one node. That holds while the type has two or more hosts, all
-  # with this setting, and until the entity is passivated. Start calls new once with a placeholder
-  # id, to check that the actor has a warm state. Default 0.
+  # with this setting, and until the entity is passivated. An entity with a PreStart or a PostStop
+  # starts as soon as its state arrives on a new host. Start calls new once with a placeholder id,
+  # to check that the actor has a warm state, and whether it has those hooks. Default 0.
   backups: 0
   # backupEvery is how long a change may wait for its copy if the entity sends nothing with its
-  # Context, neither an answer nor a tell or a call. Default 1 s.
+  # Context, neither an answer nor a tell or a call. With save alone, it is how long a change waits
+  # for its save if no answer does. Default 1 s.
   backupEvery: 1s
   # answerBeforeBackup sends answers at once, so that a state is copied only once in backupEvery. A
   # crash then loses the changes of that time, even if they were answered. Use it for large states
