@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"slices"
@@ -172,6 +173,9 @@ func (d *savedDeployment) restartAll(what string, end func()) {
 		end()
 		d.stopOwn()
 	})
+	// stopOwn may return while the node still has its port. The stop budget limits this wait, and the error is
+	// that the node couldn't leave.
+	_ = d.own.Stop(context.Background())
 	d.startOwn()
 	d.CompleteCluster(d.own.Cluster())
 	d.underLoad(func() { d.awaitAnswers(time.Now()) })
