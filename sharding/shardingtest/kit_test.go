@@ -214,7 +214,7 @@ func TestKitCatchesFaultyStores(t *testing.T) {
 // strict refuses everything that the contract allows a store to refuse.
 type strict struct {
 	*memory
-	saving sync.Map // its keys are the ids for which a save is in progress
+	saving sync.Map // the set of ids for which a save is in progress
 	owners sync.Map // maps each owner to the id that has it, like a unique column
 }
 

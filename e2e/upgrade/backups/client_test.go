@@ -24,7 +24,7 @@ type client struct {
 	mu         sync.Mutex
 	increments []increment // by their numbers
 	highest    int         // highest value that was answered
-	failure    error       // of the latest increment that has failed
+	failure    error       // the error of the latest increment that has failed
 	violation  error       // describes the first answer in which the value went back
 }
 

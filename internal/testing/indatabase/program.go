@@ -109,7 +109,7 @@ type shop struct {
 	t       testing.TB
 	store   persistence.Store
 	offsets projection.Memory
-	sys     *actor.System // of the running release, or nil
+	sys     *actor.System // the system of the running release, or nil
 	node    *troupe.Node
 	baskets *troupe.Entities[edit]
 	created int64 // stamp of the latest cluster; the next one needs a later stamp

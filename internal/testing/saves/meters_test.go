@@ -29,7 +29,7 @@ type order struct {
 	Delete, Panics bool
 	Passivate      bool
 	Announces      bool          // records the total in town.announced once it is safe
-	After          time.Duration // of background work before the order is carried out
+	After          time.Duration // how long background work takes before the order is carried out
 }
 
 type reading struct {

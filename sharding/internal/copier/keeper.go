@@ -17,8 +17,8 @@ type keeper struct {
 	last    []byte         // the latest state that was put
 }
 
-// Keeper returns the keeper for an entity that is starting. version is what a host with a store has attached to
-// its state, if anything.
+// Keeper returns the keeper for an entity that is starting. version is the stored version that its state
+// continues. It is zero unless the state has come from a host with a store.
 func (s *Shard) Keeper(id string, prepare warm.Preparer, version warm.Versioned) outlet.Keeper {
 	return &keeper{shard: s, id: id, prepare: prepare, version: version, last: s.State(id)}
 }

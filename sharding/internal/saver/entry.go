@@ -25,7 +25,7 @@ type entry struct {
 	erasedBy uint64 // the latest change that follows a call of sharding.Delete, or 0
 	err      error  // why the latest call has failed, or nil
 
-	outlet  *outlet.Outlet // of the running incarnation, or nil
+	outlet  *outlet.Outlet // the outlet of the running incarnation, or nil
 	waiters []waiter       // oldest first
 	timer   actor.Timer
 

@@ -35,7 +35,7 @@ type Saver struct {
 
 	mu           sync.Mutex
 	loads, saves queue
-	unsaved      list.List // of time.Time: when each unsaved state had its first unsaved change, oldest first
+	unsaved      list.List // holds the time.Time of each unsaved state's first unsaved change, oldest first
 	ahead        int       // the number of states for which saving.State.IsAhead is true
 	lately       tally     // the successful saves
 	stats        Stats

@@ -53,7 +53,7 @@ const (
 // Facts describes the circumstances of an event.
 type Facts struct {
 	HasBackups   bool // the type has backups
-	AnswersEarly bool // its answers wait for nothing
+	AnswersEarly bool // the type has AnswerBeforeBackup, so answers wait for nothing
 
 	Requested bool      // for Open: a message waits for the entity
 	Change    uint64    // for Awaited and Copied

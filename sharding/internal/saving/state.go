@@ -41,13 +41,13 @@ const (
 	parked     use = iota // it doesn't run, and the backup keeps its state
 	waiting               // it waits for the load, without a message
 	requested             // it waits for the load, with a message
-	refused               // its load has failed, so its start is to fail too
+	refused               // the load has failed, so the entity's start must fail too
 	running               // it runs, or is about to
 	moving                // it has stopped for a hand-off
 	passivated            // it has stopped, and the backup needn't keep its state once that is saved
 )
 
-// State is what one host knows about the state of one entity. The zero value has to be loaded.
+// State tracks the loads and saves of one entity on one host. The zero value is a state that isn't loaded yet.
 type State struct {
 	phase   phase
 	content content
